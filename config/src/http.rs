@@ -27,7 +27,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("http.token_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("http.province_requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("http.caller_changes_max", 0, 100_000_000, "requests (0 for no limit)"),
-    number("http.partner_changes_max", 0, 1_000_000_000, "requests (0 for no limit)"),
+    number("http.partner_changes_max", 0, 100_000_000, "requests (0 for no limit)"),
     number("http.address_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
     number("http.channel_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
     number("http.province_failures_max", 0, 1_000_000, "failures (0 for no limit)"),
@@ -80,7 +80,7 @@ pub struct HttpSettings {
     pub province_requests_per_second: u32,
     /// Changes in 24 hours per anonymous IP address, subscriber and till, and by the users of one SP or company; 0 for no limit.
     pub caller_changes_max: u32,
-    /// Changes in 24 hours per channel, bank and province, and of the UPP. Each sale makes up for ten; 0 for no limit.
+    /// Changes in 24 hours per channel and bank, and of the UPP; a province has ten times as many. Each sale makes up for ten; 0 for no limit.
     pub partner_changes_max: u32,
     /// Wrong passwords and SMS codes per IP address in 15 minutes, at the API and the portal together; 0 for no limit.
     pub address_failures_max: u32,

@@ -16,10 +16,11 @@ use serde_json::Value;
 use crate::capabilities::ROUTES;
 
 /// Settings that lift the limits per caller, for tools that send a whole population's requests from one address as a few users.
-pub const UNLIMITED_CALLERS: [&str; 8] = [
+pub const UNLIMITED_CALLERS: [&str; 9] = [
     "http.address_connections_max = 1000000",
     "http.address_requests_per_second = 0",
     "http.caller_changes_max = 0",
+    "http.partner_changes_max = 0",
     "http.channel_requests_per_second = 0",
     "http.address_failures_max = 0",
     "http.channel_failures_max = 0",

@@ -1,18 +1,45 @@
-//! The failure budget for the passwords that another province sends.
+//! The budgets for the passwords and changes that another province sends.
 
 use mpss_core::request_error::RequestError;
 use mpss_domain::alarms::AlarmCode;
 use mpss_domain::{Msisdn, Outcome, ProvinceId, Refusal, Reply};
+use mpss_http::Problem;
 
 use super::PeerState;
 
-/// The way in which a password arrives. Each has its own budget, so that guesses on the web cannot stop a freeze by SMS.
-enum Route {
+/// The way in which a request arrives. Each has its own budgets, so that guesses on the web cannot stop a freeze by SMS.
+pub(super) enum Route {
     Payment,
     Sms,
 }
 
+impl Route {
+    fn key(self, province: ProvinceId) -> u64 {
+        u16::from_be_bytes([self as u8, province.code()]).into()
+    }
+}
+
 impl PeerState {
+    /// Counts a request of `province` that stores a row or a response.
+    pub(super) fn admit_change(&self, route: Route, province: ProvinceId) -> Result<(), Problem> {
+        let Some(budget) = &self.changes else { return Ok(()) };
+        budget.charge(route.key(province)).inspect_err(|_| {
+            let sender = format!("province:{province}");
+            self.context.alarms.note_exhausted_budget(AlarmCode::QuotaNearLimit, sender, budget.limit());
+        })
+    }
+
+    /// Makes room for further changes of `province`, if `result` is a new payment or order.
+    pub(super) fn count_sale(&self, province: ProvinceId, payer: Msisdn, result: &Result<Reply, RequestError>) {
+        if let Some(budget) = &self.changes
+            && let Ok(Reply {
+                outcome: Outcome::Paid(_) | Outcome::Held(_) | Outcome::Order(_), replayed: false, ..
+            }) = result
+        {
+            budget.count_success(Route::Payment.key(province), payer.number());
+        }
+    }
+
     /// Runs `work`. If it is a province's `guess` at a subscriber's password, its result counts in that province's budget.
     ///
     /// # Errors
@@ -43,7 +70,7 @@ impl PeerState {
         work: impl Future<Output = Result<Reply, RequestError>>,
     ) -> Result<Reply, RequestError> {
         let Some((budget, (province, payer))) = self.failures.as_ref().zip(guess) else { return work.await };
-        let key = u16::from_be_bytes([route as u8, province.code()]).into();
+        let key = route.key(province);
         let Ok(attempt) = budget.begin(key).await else {
             self.context.alarms.note_exhausted_budget(
                 AlarmCode::CredentialGuessing,

@@ -89,6 +89,7 @@ use mpss_secrets::sp_digest::scoped_to;
 use serde::Deserialize;
 
 use self::days::{DatedResponse, Subject};
+use self::guesses::Route;
 
 mod batch;
 mod close;
@@ -125,7 +126,7 @@ struct PeerState {
     rates: Arc<RateLimiter>,
     /// The wrong passwords that each province may send; `None` for no limit.
     failures: Option<Arc<FailureBudget>>,
-    /// The SMS and orders that each province may send, each of which stores a response; `None` for no limit.
+    /// The payments, orders and SMS that each province may send, each of which is stored; `None` for no limit.
     changes: Option<Arc<FailureBudget>>,
     directory_changes: Arc<directory::ChangeLimit>,
 }
@@ -188,12 +189,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         Arc::clone(&context.env.clock),
     )
     .map(Arc::new);
-    let changes = FailureBudget::for_changes(
-        "http.partner_changes_max",
-        settings.partner_changes_max,
-        Arc::clone(&context.env.clock),
-    )
-    .map(Arc::new);
+    let changes =
+        FailureBudget::for_province_changes(settings.partner_changes_max, Arc::clone(&context.env.clock)).map(Arc::new);
     let peer = PeerState { context, home, body_timeout, rates, failures, changes, directory_changes: Arc::default() };
     let router: Router = Router::new()
         .route(PAYMENTS, post(pay))
@@ -396,6 +393,8 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
         kind: if request.at_sign { command::PaymentKind::Sign } else { command::PaymentKind::Plain },
     };
+    peer.admit_change(Route::Payment, serving)?;
+    let payer = pay.msisdn;
     if let Some(signature) = message.signature.take() {
         message.caller = signature.into_caller(&peer.context, &request, &pay)?;
     }
@@ -458,6 +457,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
             peer.home.pay_by_code(message.caller, pay, code).await
         }
     };
+    peer.count_sale(serving, payer, &result);
     peer.dated_response(subject, result).await
 }
 

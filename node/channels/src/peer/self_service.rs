@@ -10,7 +10,6 @@ use mpss_core::self_service::messages::{MessageResult, OfferMessage, OrderMessag
 use mpss_core::self_service::purchases::{OrderByProductCode, offer_of};
 use mpss_core::self_service::{SelfService, home_province};
 use mpss_core::sms::SmsCommands;
-use mpss_domain::alarms::AlarmCode;
 use mpss_domain::{Channel, Money, Msisdn, ProductCode, ProvinceId, Refusal, Reply, Request};
 use mpss_http::Problem;
 use mpss_http::validation::field;
@@ -19,6 +18,7 @@ use mpss_secrets::password::authorization::PayerProof;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
+use super::guesses::Route;
 use super::{HandlerResult, Message, PeerState, json_response};
 
 const CHANNELS: [(&str, Channel); 2] = [(Channel::Sms.name(), Channel::Sms), (Channel::Ivr.name(), Channel::Ivr)];
@@ -30,7 +30,7 @@ pub(super) async fn sms(State(peer): State<PeerState>, message: Message) -> Hand
     let received_in = field::province("received_in", &received_in)?;
     message.check_province("received_in", Some(received_in))?;
     let from = field::msisdn("from", &from)?;
-    admit_change(&peer, received_in)?;
+    peer.admit_change(Route::Sms, received_in)?;
     let id = request_id.map(|id| {
         // Only a keyed digest of the text enters the log.
         let text = peer.context.password_verifier.inbound_sms_digest(from, &text);
@@ -74,23 +74,10 @@ pub(super) async fn order(State(peer): State<PeerState>, message: Message) -> Ha
     };
     let id = Request { key: digest(&format!("mpss-order-by-code {msisdn} {}", request.request_id)), content: 0 };
     let caller = Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::CallingNumber);
-    admit_change(&peer, home)?;
-    let result = SelfService::new(peer.context).sell(CallerRequest::new(caller, id), order).await;
-    if let (Ok(_), Some(budget)) = (&result, &peer.changes) {
-        budget.count_success(home.code().into(), msisdn.number());
-    }
+    peer.admit_change(Route::Payment, home)?;
+    let result = SelfService::new(peer.context.clone()).sell(CallerRequest::new(caller, id), order).await;
+    peer.count_sale(home, msisdn, &result);
     respond(result.map(done))
-}
-
-fn admit_change(peer: &PeerState, sender: ProvinceId) -> Result<(), Problem> {
-    let Some(budget) = &peer.changes else { return Ok(()) };
-    budget.charge(sender.code().into()).inspect_err(|_| {
-        peer.context.alarms.note_exhausted_budget(
-            AlarmCode::QuotaNearLimit,
-            format!("province:{sender}"),
-            budget.limit(),
-        );
-    })
 }
 
 /// Returns the buyer, the buyer's home province, which must be the caller, and the product's code.

@@ -86,6 +86,11 @@ impl FailureBudget {
         Some(Self { refill: budget.cost * CHANGES_PER_SALE, ..budget })
     }
 
+    /// Creates a province's budget for changes. It is so large that no single channel there can use it up.
+    pub fn for_province_changes(partner_changes_max: u32, clock: Arc<dyn Clock>) -> Option<Self> {
+        Self::for_changes("10 × http.partner_changes_max", partner_changes_max.saturating_mul(10), clock)
+    }
+
     /// Returns the limit and its setting, in English.
     #[must_use]
     pub fn limit(&self) -> &str {

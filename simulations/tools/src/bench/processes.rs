@@ -33,6 +33,7 @@ const SETTINGS: [&str; 9] = [
     "http.address_connections_max = 1000000",
     "http.address_requests_per_second = 1000000",
     "http.caller_changes_max = 100000000",
+    "http.partner_changes_max = 100000000",
     "http.channel_requests_per_second = 1000000",
     "http.province_requests_per_second = 1000000",
     "http.subscriber_requests_per_second = 1000000",

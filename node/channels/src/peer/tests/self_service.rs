@@ -128,7 +128,7 @@ async fn wrong_password_in_a_forwarded_sms_counts_against_its_province() {
 async fn province_beyond_its_daily_changes_forwards_no_sms() {
     let peer = TestPeer::with_node(TestNode::start_with(|settings| settings.http.partner_changes_max = 1).await).await;
     let sms = |from: u8| json!({ "received_in": from.to_string(), "from": local(1).to_string(), "text": "YE" });
-    for (province, status) in [(51, 200), (51, 429), (11, 200)] {
+    for (province, status) in [(51, 200); 10].into_iter().chain([(51, 429), (11, 200)]) {
         assert_eq!(peer.post_from(province, SMS_PATH, &sms(province)).await.0, status);
     }
 }

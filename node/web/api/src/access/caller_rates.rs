@@ -24,6 +24,7 @@ pub struct CallerRates {
     /// Each change stores its response, even if it is refused.
     pub(super) changes: Option<FailureBudget>,
     pub(super) partner_changes: Option<FailureBudget>,
+    pub(super) province_changes: Option<FailureBudget>,
 }
 
 impl CallerRates {
@@ -43,6 +44,10 @@ impl CallerRates {
             changes: FailureBudget::for_changes(
                 "http.caller_changes_max",
                 listener.caller_changes_max,
+                context.env.clock.clone(),
+            ),
+            province_changes: FailureBudget::for_province_changes(
+                listener.partner_changes_max,
                 context.env.clock.clone(),
             ),
             partner_changes: FailureBudget::for_changes(

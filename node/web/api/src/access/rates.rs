@@ -7,6 +7,7 @@ use mpss_domain::staff::{Actor, CallerType, Name, Principal};
 use mpss_domain::{Msisdn, Reply};
 use mpss_http::Problem;
 use mpss_http::accept::address_key;
+use mpss_http::failure_budget::FailureBudget;
 use mpss_http::rate_limit::{RateLimiter, key_of};
 use mpss_runtime::real::handshake::Client;
 
@@ -82,17 +83,18 @@ impl Bucket {
 struct ChangeKeys {
     /// The key of a single caller outside the operator.
     own: Option<u64>,
-    /// The channel, partner or province that represents many callers.
-    partner: Option<Source>,
+    /// The channel, partner or province that represents many callers, and its key.
+    partner: Option<(Source, u64)>,
 }
 
 impl ChangeKeys {
     fn of(caller: &Caller, source: Source) -> Self {
         let own = |key| Self { own: Some(key), partner: None };
         let subscriber = caller.proven_number.map(key_of);
+        let partner = Some((source, source.key()));
         match &caller.identity {
             // The forwarding province has counted the caller.
-            _ if matches!(source, Source::Forwarded(_)) => Self { own: None, partner: Some(source) },
+            _ if matches!(source, Source::Forwarded(_)) => Self { own: None, partner },
             CallerIdentity::Anonymous => own(subscriber.unwrap_or_else(|| source.key())),
             CallerIdentity::Subscriber(msisdn) => own(key_of(msisdn)),
             CallerIdentity::Staff(till, _) if till.channel == Some(CallerType::Terminal) => own(key_of(till.name)),
@@ -102,7 +104,7 @@ impl ChangeKeys {
             }
             CallerIdentity::Staff(user, _) if user.channel.is_none() => Self::default(),
             CallerIdentity::Staff(..) | CallerIdentity::Bank | CallerIdentity::NamedBank(_) | CallerIdentity::Upp => {
-                Self { own: subscriber, partner: Some(source) }
+                Self { own: subscriber, partner }
             }
             _ => Self::default(),
         }
@@ -110,14 +112,18 @@ impl ChangeKeys {
 }
 
 impl ApiParts {
+    fn partner_changes(&self, source: Source) -> Option<&FailureBudget> {
+        let rates = &self.caller_rates;
+        if matches!(source, Source::Forwarded(_)) { &rates.province_changes } else { &rates.partner_changes }.as_ref()
+    }
+
     fn admit_change(&self, caller: &Caller, keys: ChangeKeys) -> Result<(), Problem> {
         if let Some((budget, key)) = self.caller_rates.changes.as_ref().zip(keys.own) {
             budget.charge(key)?;
         }
-        let Some((budget, source)) = self.caller_rates.partner_changes.as_ref().zip(keys.partner) else {
-            return Ok(());
-        };
-        budget.charge(source.key()).inspect_err(|_| {
+        let Some((source, key)) = keys.partner else { return Ok(()) };
+        let Some(budget) = self.partner_changes(source) else { return Ok(()) };
+        budget.charge(key).inspect_err(|_| {
             let sender = source.alarm_object(caller);
             self.context.alarms.note_exhausted_budget(AlarmCode::QuotaNearLimit, sender, budget.limit());
         })
@@ -135,7 +141,7 @@ impl ApiParts {
 
     /// Makes room for further changes of a channel, a partner or a province, because `payer` has bought through it.
     pub fn count_sale(&self, source: Source, payer: Msisdn) {
-        if let Some(budget) = &self.caller_rates.partner_changes {
+        if let Some(budget) = self.partner_changes(source) {
             budget.count_success(source.key(), payer.number());
         }
     }
@@ -143,13 +149,12 @@ impl ApiParts {
     /// Makes room for further changes of a caller that has shipped an order or checked a ticket. `subject` identifies
     /// it, so that repetitions earn little.
     pub fn count_fulfilment(&self, call: &ApiRequest, subject: u64) {
-        let keys = ChangeKeys::of(&call.caller, call.source());
-        let budgets = [
-            (&self.caller_rates.changes, keys.own),
-            (&self.caller_rates.partner_changes, keys.partner.map(Source::key)),
-        ];
-        for (budget, key) in budgets.into_iter().filter_map(|(budget, key)| budget.as_ref().zip(key)) {
+        let source = call.source();
+        if let Some((budget, key)) = self.caller_rates.changes.as_ref().zip(ChangeKeys::of(&call.caller, source).own) {
             budget.count_success(key, subject);
+        }
+        if let Some(budget) = self.partner_changes(source) {
+            budget.count_success(source.key(), subject);
         }
     }
 
@@ -202,7 +207,8 @@ impl AccessCheck<'_> {
                 None => address_key(self.address()),
             };
             let apart = |key| key_of((key, &self.operation.id, sender));
-            keys = ChangeKeys { own: keys.own.or(keys.partner.map(Source::key)).map(apart), partner: None };
+            let partner = keys.partner.filter(|_| keys.own.is_none()).map(|(source, key)| (source, apart(key)));
+            keys = ChangeKeys { own: keys.own.map(apart), partner };
         }
         self.parts.extensions.insert(keys);
         self.api.admit_change(caller, keys)
