@@ -29,7 +29,7 @@ const KEYS_PER_RUN: u64 = 10_000_000_000;
 /// The province that is measured, and the home province of its visitors.
 const PROVINCES: [u8; 2] = [44, 51];
 /// The limits are raised and not turned off, so that enforcing them is measured. All callers have one address.
-const SETTINGS: [&str; 9] = [
+const SETTINGS: [&str; 10] = [
     "http.address_connections_max = 1000000",
     "http.address_requests_per_second = 1000000",
     "http.caller_changes_max = 100000000",
