@@ -8,7 +8,7 @@ use mpss_http::Problem;
 use super::PeerState;
 
 /// The way in which a request arrives. Each has its own budgets, so that guesses on the web cannot stop a freeze by SMS.
-pub(super) enum Route {
+enum Route {
     Payment,
     Sms,
 }
@@ -20,8 +20,17 @@ impl Route {
 }
 
 impl PeerState {
-    /// Counts a request of `province` that stores a row or a response.
-    pub(super) fn admit_change(&self, route: Route, province: ProvinceId) -> Result<(), Problem> {
+    /// Counts a payment or an order of `province` as a change.
+    pub(super) fn admit_purchase(&self, province: ProvinceId) -> Result<(), Problem> {
+        self.admit_change(Route::Payment, province)
+    }
+
+    /// Counts a forwarded SMS as a change.
+    pub(super) fn admit_sms(&self, province: ProvinceId) -> Result<(), Problem> {
+        self.admit_change(Route::Sms, province)
+    }
+
+    fn admit_change(&self, route: Route, province: ProvinceId) -> Result<(), Problem> {
         let Some(budget) = &self.changes else { return Ok(()) };
         budget.charge(route.key(province)).inspect_err(|_| {
             let sender = format!("province:{province}");

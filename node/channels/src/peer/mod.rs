@@ -89,7 +89,6 @@ use mpss_secrets::sp_digest::scoped_to;
 use serde::Deserialize;
 
 use self::days::{DatedResponse, Subject};
-use self::guesses::Route;
 
 mod batch;
 mod close;
@@ -393,7 +392,7 @@ async fn pay(State(peer): State<PeerState>, mut message: Message) -> HandlerResu
         password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
         kind: if request.at_sign { command::PaymentKind::Sign } else { command::PaymentKind::Plain },
     };
-    peer.admit_change(Route::Payment, serving)?;
+    peer.admit_purchase(serving)?;
     let payer = pay.msisdn;
     if let Some(signature) = message.signature.take() {
         message.caller = signature.into_caller(&peer.context, &request, &pay)?;

@@ -18,7 +18,6 @@ use mpss_secrets::password::authorization::PayerProof;
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
-use super::guesses::Route;
 use super::{HandlerResult, Message, PeerState, json_response};
 
 const CHANNELS: [(&str, Channel); 2] = [(Channel::Sms.name(), Channel::Sms), (Channel::Ivr.name(), Channel::Ivr)];
@@ -30,7 +29,7 @@ pub(super) async fn sms(State(peer): State<PeerState>, message: Message) -> Hand
     let received_in = field::province("received_in", &received_in)?;
     message.check_province("received_in", Some(received_in))?;
     let from = field::msisdn("from", &from)?;
-    peer.admit_change(Route::Sms, received_in)?;
+    peer.admit_sms(received_in)?;
     let id = request_id.map(|id| {
         // Only a keyed digest of the text enters the log.
         let text = peer.context.password_verifier.inbound_sms_digest(from, &text);
@@ -74,7 +73,7 @@ pub(super) async fn order(State(peer): State<PeerState>, message: Message) -> Ha
     };
     let id = Request { key: digest(&format!("mpss-order-by-code {msisdn} {}", request.request_id)), content: 0 };
     let caller = Caller::new(CallerIdentity::Subscriber(msisdn), AuthMethod::CallingNumber);
-    peer.admit_change(Route::Payment, home)?;
+    peer.admit_purchase(home)?;
     let result = SelfService::new(peer.context.clone()).sell(CallerRequest::new(caller, id), order).await;
     peer.count_sale(home, msisdn, &result);
     respond(result.map(done))
