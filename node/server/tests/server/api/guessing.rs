@@ -301,7 +301,7 @@ async fn address_beyond_its_daily_changes_is_refused_alone_and_can_still_freeze(
 async fn channel_beyond_its_daily_changes_is_refused_unless_it_sells_and_can_still_freeze() {
     let node = TestNode::start_with(|settings| settings.http.partner_changes_max = 5).await;
     let api = TestApi::with_node(node, |_| {});
-    let account = api.account(1, 100_000).await;
+    let account = api.account(1, 100).await;
     let product = api.product(Scope::Local).await;
     let of_channel = |path: &str, key: &str, body: &Value| TestRequest::post(path, key, body).token(CHANNEL.token);
     for turn in 0..8 {
@@ -313,6 +313,7 @@ async fn channel_beyond_its_daily_changes_is_refused_unless_it_sells_and_can_sti
     }
     let refused = api.execute(of_channel("/v1/sessions", "k", &credentials)).await.is(429).json();
     assert!(refused["detail"].as_str().unwrap().contains("http.partner_changes_max"), "{refused}");
+    api.execute(of_channel("/v1/orders", "late", &purchase(1, &product))).await.is(429);
     execute(&client_at(&api, 2), sign_in(local(1), TEST_PASSWORD)).await.is(200);
     let body = json!({"payment_password": TEST_PASSWORD});
     api.execute(of_channel(&format!("/v1/accounts/{account}/freeze"), "freeze", &body)).await.is(200);
