@@ -181,7 +181,7 @@ pub enum UserSubcommand {
         /// The sign-in name
         name: String,
     },
-    /// Revoke all permissions of a user immediately
+    /// Revoke all permissions of a user; for an operator or a security officer, after approval
     Suspend {
         /// The sign-in name
         name: String,
