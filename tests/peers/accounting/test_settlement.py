@@ -3,6 +3,9 @@
 import csv
 import importlib.resources
 import io
+import json
+import re
+from pathlib import Path
 
 from accounting.business import SETTLE, purchase
 from accounting.demo import D1, D2, D3, D4, D5, D7, D8, EVE, D
@@ -10,12 +13,26 @@ from accounting.load import send_all, delivered
 from accounting.reconciling import reconcile, suspense
 from accounting.steps import CLOSED, OPEN, PUNCTUAL, RELIABLE, fee_plan, create_payout_file, settle, statement
 from support.checks import expect, yuan
+from support.processes import run
 
 FIGURES = ("sales_fen", "back_fen", "fees_fen", "reserve_fen", "carried_fen", "payout_fen")
 
 
+def verify_signature(here, path, content):
+    """Runs the guide's commands on a payout file, and on an edited copy."""
+    guide = (Path(__file__).resolve().parents[3] / "docs/how-to/accounting.md").read_text()
+    section = guide.partition("#### Verify a payout file")[2].partition("\n### ")[0]
+    commands = "\n".join(re.findall(r"(?m)^\$ (?!curl)(.*)", section))
+    name = re.search(r"file=(\S+)", commands)[1]
+    Path("keys.json").write_text(json.dumps(here.request_ok("GET /v1/keys")))
+    Path(f"{name}.sig").write_bytes(here.request_ok(f"GET {path}/signature"))
+    for file, code, printed in [(content, 0, "Signature Verified Successfully"), (content + b" ", 1, "Signature Verification Failure")]:
+        Path(f"{name}.xml").write_bytes(file)
+        assert printed in run("bash", "-ec", commands, codes=(code,))
+
+
 def pay(demo, settlements):
-    """Creates a pain.001 payout file, validates it against the official schema, and submits it to the bank."""
+    """Creates a pain.001 payout file, validates its schema and signature, and submits it to the bank."""
     from lxml import etree
 
     path, content = create_payout_file(demo.here, settlements, "pain.001")
@@ -24,6 +41,7 @@ def pay(demo, settlements):
     schema = etree.XMLSchema(etree.fromstring((importlib.resources.files("sepaxml") / "schemas" / "pain.001.001.09.xsd").read_bytes()))
     document = etree.fromstring(content)
     schema.assertValid(document)
+    verify_signature(demo.here, path, content)
     expect("its amounts", [amount.text for amount in document.iterfind(".//{*}InstdAmt")], [yuan(one["payout_fen"]) for one in settlements])
     demo.bank.request_ok("POST /simulator/custody/payouts", content, content_type="application/xml")
 
