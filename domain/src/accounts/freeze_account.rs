@@ -40,6 +40,8 @@ pub(crate) fn freeze_account(
 ) -> Result<Outcome, Refusal> {
     match password_check::owner_of(state, id, password_check) {
         Err(Refusal::PasswordLocked(_)) if password_check.by_owner => freeze(state, id, until),
+        // The password is right.
+        Err(Refusal::PhoneNotProven) => freeze(state, id, until),
         checked => checked.and_then(|_| freeze(state, id, until)),
     }
 }

@@ -187,7 +187,8 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
         close(state, at_upp);
     }
     let accounts = subscriber.accounts.into_iter().flatten();
-    subscriber.credential.version = state.password_version(new);
+    // The version always rises, so that a password which was verified under the old number proves nothing here.
+    subscriber.credential.version = state.password_version(new).max(subscriber.credential.version + 1);
     subscriber.credential.has_unproven_number = true;
     let line = line_mut(state, new);
     line.moved_password = Some((subscriber.credential.verifier.salt, password_number));

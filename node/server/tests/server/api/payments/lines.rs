@@ -84,6 +84,8 @@ async fn password_and_wallet_survive_a_new_sim_and_a_new_number() {
         report(&api, 9, event).await.is(200);
         read(&api, &session, &account).await.is(401);
     }
+    let version = api.node.context.replica.read(|state| state.subscriber(local(2)).unwrap().credential.version);
+    assert_eq!(version, 3, "a check from before the move is outdated");
     let credentials = json!({"msisdn": local(2).to_string(), "payment_password": TEST_PASSWORD});
     api.post("/v1/sessions", "early", credentials).await.problem(422, "phone_not_proven");
     prove_phone(&api, 2).await;
