@@ -193,6 +193,8 @@ def test_command_cut_by_a_segment_boundary_is_executed(cluster):
     one = Subscriber(cluster, 9999, None)
     # A segment has 67 characters, so the first one ends inside the password.
     one.send_sms(f"开通 {PASSWORD}".rjust(71))
+    one.expect_sms("opening code", "opening instruction")
+    one.send_sms(f"验证 {one.read_code('opening code')} {PASSWORD}".rjust(71))
     one.status("active")
 
 

@@ -29,8 +29,8 @@ pub(crate) fn check(state: &State, msisdn: Msisdn, attempt: Attempt, count: usiz
         Attempt::ConfirmationSms | Attempt::StepUpSms => (20, Refusal::SmsLimitReached),
         Attempt::OrderCode | Attempt::StepUpCode | Attempt::BindingCode => (10, Refusal::SmsCodesLocked),
         Attempt::ReplyCode => (15, Refusal::SmsCodesLocked),
-        Attempt::OpeningSms | Attempt::ResetSms => (5, Refusal::SmsLimitReached),
-        Attempt::OpeningCode => (5, Refusal::SmsCodesLocked),
+        Attempt::OpeningSms | Attempt::OwnOpeningSms | Attempt::ResetSms => (5, Refusal::SmsLimitReached),
+        Attempt::OpeningCode | Attempt::OwnOpeningCode => (5, Refusal::SmsCodesLocked),
         Attempt::FreeOrder => (10, Refusal::DailyLimitExceeded),
         Attempt::LossReport => {
             (usize::from(state.support.policy.loss_reports_per_caller_max), Refusal::LossReportLimitReached)

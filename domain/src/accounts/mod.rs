@@ -45,7 +45,7 @@ pub(crate) struct AccountRows {
     pub(crate) subscribers: Table<Msisdn, Subscriber, 64>,
     /// Number of attempts by day, phone number and kind.
     pub(crate) attempts: Table<(BusinessDay, (Msisdn, Attempt)), u8, 64>,
-    /// The codes of `sms_code.rs`, by day of expiry, phone number and the attempt that a wrong one counts as.
+    /// The codes of `sms_code.rs`, by day of expiry, phone number and the attempt that a stranger's wrong one counts as.
     pub(crate) sms_codes: Table<(BusinessDay, (Msisdn, Attempt)), SentCode, 64>,
     pub(crate) lines: Table<Msisdn, Line, 64>,
     pub(crate) by_id: Table<AccountId, Account, 32>,
@@ -136,6 +136,10 @@ pub(crate) enum Attempt {
     VerificationPassed,
     /// A query to the identity service whose result is not recorded yet.
     VerificationPending,
+    /// An SMS with an opening code that the phone itself has requested.
+    OwnOpeningSms,
+    /// A wrong opening code from the phone itself.
+    OwnOpeningCode,
 }
 
 /// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.

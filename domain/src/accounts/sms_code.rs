@@ -28,12 +28,19 @@ impl std::fmt::Debug for SmsCode {
 }
 
 impl CodePurpose {
-    /// Returns the attempts that an SMS and a wrong code count as.
-    const fn attempts(self) -> (Attempt, Attempt) {
+    /// Returns the attempts that an SMS and a wrong code count as. Any caller can request an opening, so strangers must
+    /// not use up the limits of the phone's owner.
+    pub(super) const fn attempts(self, by_owner: bool) -> (Attempt, Attempt) {
         match self {
+            Self::Opening if by_owner => (Attempt::OwnOpeningSms, Attempt::OwnOpeningCode),
             Self::Opening => (Attempt::OpeningSms, Attempt::OpeningCode),
             Self::Withdrawal { .. } => (Attempt::StepUpSms, Attempt::StepUpCode),
         }
+    }
+
+    /// Returns the key under which a number's code is stored. It is valid whichever caller has requested it.
+    const fn key(self) -> Attempt {
+        self.attempts(false).1
     }
 }
 
@@ -46,14 +53,15 @@ pub(super) fn issue(
     msisdn: Msisdn,
     purpose: CodePurpose,
     drawn: u32,
+    by_owner: bool,
 ) -> Result<(u32, LogTime), Refusal> {
-    let (sms, guess) = purpose.attempts();
+    let (sms, _) = purpose.attempts(by_owner);
     attempts::check(state, msisdn, sms, 1)?;
     attempts::count(state, msisdn, sms);
-    remove(state, msisdn, guess);
+    remove(state, msisdn, purpose.key());
     attempts::prune(&mut state.accounts.sms_codes, state.now.business_day());
     let row = SentCode { code: drawn % 1_000_000, until: state.now.plus_ms(VALID_MS), purpose };
-    state.accounts.sms_codes.insert((row.until.business_day(), (msisdn, guess)), row);
+    state.accounts.sms_codes.insert((row.until.business_day(), (msisdn, purpose.key())), row);
     state.entry.digest.feed(&row);
     Ok((row.code, row.until))
 }
@@ -62,10 +70,17 @@ pub(super) fn issue(
 ///
 /// # Errors
 /// [`Refusal::SmsCodesLocked`]; [`Refusal::WrongCode`], also if the code has expired or is for another request.
-pub(super) fn check(state: &mut State, msisdn: Msisdn, purpose: CodePurpose, code: u32) -> Result<(), Refusal> {
-    let (_, guess) = purpose.attempts();
+pub(super) fn check(
+    state: &mut State,
+    msisdn: Msisdn,
+    purpose: CodePurpose,
+    code: u32,
+    by_owner: bool,
+) -> Result<(), Refusal> {
+    let (_, guess) = purpose.attempts(by_owner);
     attempts::check(state, msisdn, guess, 1)?;
-    let row = expiry_days(state).into_iter().find_map(|day| state.accounts.sms_codes.get(&(day, (msisdn, guess))));
+    let row =
+        expiry_days(state).into_iter().find_map(|day| state.accounts.sms_codes.get(&(day, (msisdn, purpose.key()))));
     if row.is_some_and(|row| row.code == code && row.purpose == purpose && state.now < row.until) {
         return Ok(());
     }
@@ -75,7 +90,7 @@ pub(super) fn check(state: &mut State, msisdn: Msisdn, purpose: CodePurpose, cod
 
 /// Removes a code whose request has succeeded.
 pub(super) fn consume(state: &mut State, msisdn: Msisdn, purpose: CodePurpose) {
-    remove(state, msisdn, purpose.attempts().1);
+    remove(state, msisdn, purpose.key());
 }
 
 /// Removes all codes of a number.
@@ -84,9 +99,9 @@ pub(super) fn revoke(state: &mut State, msisdn: Msisdn) {
     remove(state, msisdn, Attempt::StepUpCode);
 }
 
-fn remove(state: &mut State, msisdn: Msisdn, guess: Attempt) {
+fn remove(state: &mut State, msisdn: Msisdn, key: Attempt) {
     for day in expiry_days(state) {
-        state.accounts.sms_codes.remove(&(day, (msisdn, guess)));
+        state.accounts.sms_codes.remove(&(day, (msisdn, key)));
     }
 }
 

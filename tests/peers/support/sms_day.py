@@ -71,6 +71,8 @@ class SmsCluster(Cluster):
 
 # A pattern for each kind of SMS, in Chinese and English.
 SMS_PATTERNS = {
+    "opening code": r"开户验证码(\d{6})|Code (\d{6}) opens an account",
+    "opening instruction": r"验证码已另行发送|A code was sent separately",
     "opened": r"您的钱包已开通|account is open",
     "topped up": r"充值100\.00元成功|100\.00 yuan topped up",
     "bought": r"已付12\.30元|You paid 12\.30 yuan",
@@ -116,10 +118,34 @@ class Subscriber:
     def expect_sms(self, *texts):
         self.expected.update(texts)
 
-    def morning(self):
-        """Opens an account by SMS, tops it up and buys."""
-        self.send_sms(OPEN_COMMANDS[self.number % len(OPEN_COMMANDS)])
+    def read_code(self, kind):
+        """Waits for the code in an expected SMS of `kind`. Returns None if that SMS is lost or undeliverable."""
+
+        def code():
+            found = re.search(SMS_PATTERNS[kind], self.read())
+            return found and (found[1] or found[2])
+
+        def is_lost():
+            statuses = [sms["status"] for sms in self.cluster.audit(self.msisdn)["sms"]]
+            return len(statuses) >= self.expected.total() and not {"waiting", "sending", "sent"} & set(statuses)
+
+        until(f"{self.msisdn} reads the code", TIMEOUT, lambda: code() or is_lost())
+        return code()
+
+    def open_account(self):
+        """Opens an account by SMS, or at a counter if the code does not arrive."""
+        command = OPEN_COMMANDS[self.number % len(OPEN_COMMANDS)]
+        self.send_sms(command)
+        self.expect_sms("opening code", "opening instruction")
+        if code := self.read_code("opening code"):
+            self.send_sms(f"{'VERIFY' if command.startswith('OPEN') else 'YZ'} {code} {PASSWORD}")
+        else:
+            self.cluster.request_ok("POST", "/v1/accounts", {"msisdn": self.msisdn, "kind": "virtual", "payment_password": PASSWORD})
         self.status("active")
+
+    def morning(self):
+        """Opens an account, tops it up and buys."""
+        self.open_account()
         self.account = self.get_account()["account_id"]
         body = {"method": "cash", "amount": "100.00"}
         self.cluster.request_ok("POST", f"/v1/accounts/{self.account}/top-ups", body)
@@ -174,20 +200,10 @@ class Subscriber:
         body = {"msisdn": self.msisdn, "product_id": self.product, "quantity": 1, "account_kind": "virtual"}
         body |= {"channel": "app", "confirm_by_sms": True}
         order = self.cluster.request_ok("POST", "/v1/orders", body)["order_id"]
-
-        def code():
-            found = re.search(SMS_PATTERNS["confirmation request"], self.read())
-            return found and (found[1] or found[2])
-
-        def is_lost():
-            statuses = [sms["status"] for sms in self.cluster.audit(self.msisdn)["sms"]]
-            return len(statuses) > self.expected.total() and not {"waiting", "sending", "sent"} & set(statuses)
-
-        until(f"{self.msisdn} reads the code", TIMEOUT, lambda: code() or self.loses_sms and is_lost())
         self.expect_sms("confirmation request")
-        if not code():
+        if not (code := self.read_code("confirmation request")):
             return
-        self.send_sms(reply + code())
+        self.send_sms(reply + code)
         final_status = "delivered" if reply == "Y" else "declined"
         until(f"the order is {final_status}", TIMEOUT, lambda: self.cluster.request_ok("GET", f"/v1/orders/{order}")["status"] == final_status)
         self.expect_sms("bought" if reply == "Y" else "declined")

@@ -53,11 +53,11 @@ pub(crate) fn withdraw(state: &mut State, command: &Withdraw) -> Result<Outcome,
         CodePurpose::Withdrawal { wallet: id, card, amount, password_version: password_check.verifier_version };
     match code {
         SmsCode::New(drawn) => {
-            let (code, until) = sms_code::issue(state, msisdn, purpose, drawn)?;
+            let (code, until) = sms_code::issue(state, msisdn, purpose, drawn, password_check.by_owner)?;
             notify::notify(state, msisdn, SmsContent::ConfirmWithdrawal { amount, last_four, code, until });
             return Err(Refusal::SmsCodeNeeded);
         }
-        SmsCode::Entered(code) => sms_code::check(state, msisdn, purpose, code)?,
+        SmsCode::Entered(code) => sms_code::check(state, msisdn, purpose, code, password_check.by_owner)?,
     }
 
     // All checks have passed; nothing below may fail. The SMS stays counted, which bounds a day's withdrawals.

@@ -110,7 +110,7 @@ impl Home {
         Self { context }
     }
 
-    /// Opens an account for a caller that holds the phone. For a new subscriber this sets the password;
+    /// Opens an account for a caller that needs no SMS code. For a new subscriber this sets the password;
     /// otherwise the password must match.
     ///
     /// # Errors
@@ -143,14 +143,15 @@ impl Home {
         msisdn: Msisdn,
         language: Language,
     ) -> Result<(), RequestError> {
-        // A command with a new code opens nothing, so it uses only the number and the language.
+        // A command with a new code opens nothing, so it uses only the number, the language and the sender.
+        let by_owner = request.caller.proven_number == Some(msisdn);
         let opening = command::OpenAccount {
             msisdn,
             kind: AccountKind::StoredValue,
             tier: Tier::default(),
             language,
             verifier: mpss_domain::PasswordVerifier { pepper: 0, salt: [0; 16], tag: [0; 32] },
-            password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
+            password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner },
             per_payment_limit: None,
             daily_limit: None,
             funding: None,
@@ -184,6 +185,8 @@ impl Home {
             Err(refused @ RequestError::Refused { .. }) if is_guess => (AccountKind::Bank, None, Some(refused)),
             Err(error) => return Err(error),
         };
+        // The check names an owner only if the number has a password.
+        let by_owner = request.caller.proven_number == Some(msisdn);
         let build = |check| {
             let opening = command::OpenAccount {
                 msisdn,
@@ -191,7 +194,7 @@ impl Home {
                 tier,
                 language,
                 verifier: verifier.clone(),
-                password_check: check,
+                password_check: PasswordCheck { by_owner, ..check },
                 per_payment_limit,
                 daily_limit,
                 funding: funding.clone(),

@@ -152,9 +152,13 @@ impl SelfService {
                 let language = by.language;
                 let params =
                     OpenAccount { msisdn, kind, tier, language, password, per_payment_limit: None, daily_limit: None };
+                // A first password opens the phone bill, so the sender of an SMS is not proof enough for it.
+                let has_password = move |state: &State| state.subscriber(msisdn).is_some();
                 match code {
                     Some(_) => home.open_account_by_code(request, params, code).await?,
-                    None if self.holds_phone(by) => home.open_account(request, params).await?,
+                    None if self.holds_phone(by) && self.context.replica.read_linearizable(has_password).await? => {
+                        home.open_account(request, params).await?
+                    }
                     None => return self.send_opening_code(by, request, kind).await,
                 }
             }

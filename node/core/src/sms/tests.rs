@@ -16,7 +16,7 @@ use super::SmsCommands;
 use super::command_parser::{is_command, keyword_for, parse};
 use crate::caller::{Caller, CallerRequest};
 use crate::self_service::Operation;
-use crate::test_province::{HomeFaults, TestNode, local, visitor};
+use crate::test_province::{HomeFaults, TestNode, local, opening, visitor};
 
 fn command(content: &str) -> Operation {
     match parse(content).1 {
@@ -314,12 +314,33 @@ impl TestNode {
     }
 }
 
+fn opening_code(texts: &[String]) -> String {
+    texts[0].split_once("开户验证码").unwrap().1[..6].to_owned()
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_password_by_sms_needs_the_code_even_after_strangers_used_up_theirs() {
+    let node = TestNode::start().await;
+    let me = local(1);
+    let stranger = || CallerRequest::without_id(Caller::ANONYMOUS);
+    for turn in 0..6 {
+        assert_eq!(node.home.send_opening_code(stranger(), me, Language::Chinese).await.is_ok(), turn < 5);
+        let guess = node.home.open_account_by_code(stranger(), opening(me, "739164"), Some(u32::MAX));
+        assert!(guess.await.is_err());
+    }
+    let code = opening_code(&node.send_sms(me, "KT 739164").await);
+    assert_eq!(node.account_of(me), None);
+    node.send_sms(me, &format!("YZ {code} 739164")).await;
+    assert_eq!(node.account_of(me), Some((AccountStatus::Active, Money::ZERO)));
+}
+
 #[tokio::test(start_paused = true)]
 async fn account_lifecycle_works_by_sms() {
     let node = TestNode::start().await;
     let (me, other) = (local(1), local(2));
     assert!(node.send_sms(me, "0000").await[0].contains("您尚未开通账户"));
-    assert!(node.send_sms(me, "KT 739164").await[0].contains("您的钱包已开通"));
+    let code = opening_code(&node.send_sms(me, "KT 739164").await);
+    assert!(node.send_sms(me, &format!("YZ {code} 739164")).await[0].contains("您的钱包已开通"));
     assert!(node.send_sms(me, "开通 739164").await[0].contains("开通未成功：账户已开通"));
     node.open(other, Money::ZERO).await;
     let account = node.context.replica.read(|state| {
@@ -332,10 +353,11 @@ async fn account_lifecycle_works_by_sms() {
     assert!(node.send_sms(me, "YE").await[0].contains("钱包正常，可用余额37.50元"));
     let moves = &node.send_sms(me, "MX").await[0];
     assert!(moves.contains("-12.50元") && moves.contains("+50.00元；可用余额37.50元"), "{moves}");
+    // Each sender is limited to ten different commands in two minutes.
+    node.advance_time(120_000).await;
     assert!(node.send_sms(me, "XE 20 30 739164").await[0].contains("单笔限额20.00元，每日限额30.00元"));
     assert!(node.send_sms(me, "GM 739164 591837").await[0].contains("支付密码已修改"));
     assert!(node.send_sms(me, "GM 591837 111111").await[0].contains("支付密码过于简单"));
-    // Use another sender: each is limited to ten different commands in two minutes.
     assert!(node.send_sms(other, "DJ 591837").await[0].contains("冻结未成功：支付密码错误"));
     assert!(node.send_sms(other, "DJ 739164").await[0].contains("已冻结"));
     assert_eq!(node.account_of(other).unwrap().0, AccountStatus::Frozen { until: None });

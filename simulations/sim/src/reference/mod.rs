@@ -521,10 +521,10 @@ struct NationalProducts {
 struct OpeningCodes {
     /// The last code, unless it has opened an account, and its expiry.
     current: Option<(u32, LogTime)>,
-    /// Times of the SMS that have not led to an account.
-    unanswered: Vec<LogTime>,
-    /// Times of the wrong codes.
-    wrong: Vec<LogTime>,
+    /// Times of the SMS that have not led to an account, for strangers and for the phone's owner.
+    unanswered: [Vec<LogTime>; 2],
+    /// Times of the wrong codes, likewise.
+    wrong: [Vec<LogTime>; 2],
 }
 
 /// Pending effects.

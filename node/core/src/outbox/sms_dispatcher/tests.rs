@@ -216,7 +216,7 @@ async fn inbound_sms_is_acknowledged_after_processing() {
     let _actors = fixture.actors().await;
     fixture.smsc.push(SmscEvent::InboundSms { from: local(7), text: Zeroizing::new("KT 739164".into()) });
     eventually("it is acknowledged", || fixture.smsc.state.lock().acknowledgements == [true]).await;
-    assert!(fixture.node.context.replica.read(|state| state.subscriber(local(7)).is_some()));
+    assert_eq!(fixture.node.context.replica.read(|state| state.sms_records_of(local(7)).count()), 2);
     fixture.wait_for_status(7, SmsStatus::Sent).await;
 }
 

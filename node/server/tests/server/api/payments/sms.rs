@@ -36,7 +36,11 @@ async fn sender_of_inbound_sms_is_the_actor_of_its_effects() {
     let names = format!("KT {TEST_PASSWORD}");
     let (response, proposals) = proposals(api.receive_sms("k1", 1, &names)).await;
     response.is(200);
-    let expected = ["the SMSC, by shared key: RecordInboundSms", "a subscriber, by calling number: OpenAccount"];
+    let expected = [
+        "the SMSC, by shared key: RecordInboundSms",
+        "a subscriber, by calling number: OpenAccountByCode",
+        "a subscriber, by calling number: ReplyBySms",
+    ];
     assert_eq!(proposals, expected);
 }
 
@@ -47,15 +51,15 @@ async fn inbound_sms_needs_smsc_signature() {
     for request in [TestRequest::post(PATH, "k1", &body), api.inbound_sms("k2", &body, &[7; 32])] {
         assert_eq!(api.execute(request).await.problem(401, "bad_signature").as_deref(), Some("mpss-signature"));
     }
-    assert!(api.node.context.replica.read(|state| state.subscriber(local(1)).is_none()));
+    let listed = async || api.get(&format!("/v1/sms?msisdn={}", local(1))).await.is(200).json()["sms"].take();
+    assert_eq!(listed().await, json!([]));
     let response = api.receive_sms("k3", 1, &format!("KT {TEST_PASSWORD}")).await.is(200);
     assert_eq!(response.json()["status"], "received");
-    assert!(api.node.context.replica.read(|state| state.subscriber(local(1)).is_some()));
+    assert!(api.node.context.replica.read(|state| state.subscriber(local(1)).is_none()), "the key alone opens nothing");
     // The same message under another key is a duplicate.
     let again = api.receive_sms("k4", 1, &format!("KT {TEST_PASSWORD}")).await.is(200);
     assert_eq!(again.header("idempotent-replayed"), Some("true"));
-    let listed = api.get(&format!("/v1/sms?msisdn={}", local(1))).await.is(200).json();
-    assert_eq!(listed["sms"].as_array().unwrap().len(), 1, "{listed}");
+    assert_eq!(listed().await.as_array().unwrap().len(), 2, "one code and one instruction");
     let long = json!({"from": local(1).to_string(), "text": "a".repeat(501)});
     assert_eq!(
         api.execute(api.inbound_sms("k5", &long, &KEY)).await.problem(400, "invalid_text").as_deref(),
