@@ -138,6 +138,17 @@ async fn repeated_payment_refund_and_reversal_apply_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn province_beyond_its_daily_changes_is_refused_unless_its_payments_succeed() {
+    let peer = TestPeer::with_node(TestNode::start_with(|settings| settings.http.partner_changes_max = 1).await).await;
+    for _ in 0..5 {
+        assert_done(&peer.post(PAYMENTS, &peer.payment(100)).await);
+    }
+    for status in [200; 10].into_iter().chain([429]) {
+        assert_eq!(peer.post(PAYMENTS, &peer.payment(600)).await.0, status);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn payment_after_its_reversal_is_refused() {
     let peer = TestPeer::open().await;
     let payment = peer.payment(300);

@@ -322,6 +322,18 @@ async fn channel_beyond_its_daily_changes_is_refused_unless_it_sells_and_can_sti
 }
 
 #[tokio::test(start_paused = true)]
+async fn province_beyond_its_daily_changes_forwards_no_request() {
+    let node = TestNode::start_with(|settings| settings.http.partner_changes_max = 1).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 0).await;
+    for status in [200; 10].into_iter().chain([429]) {
+        let request = sign_in(local(1), TEST_PASSWORD).header("mpss-forwarded", "51");
+        api.execute(request.header("mpss-forwarded-authorization", "x")).await.is(status);
+    }
+    api.execute(sign_in(local(1), TEST_PASSWORD)).await.is(200);
+}
+
+#[tokio::test(start_paused = true)]
 async fn stolen_token_of_a_merchant_does_not_prevent_its_replacement() {
     let node = TestNode::start_with(|settings| settings.http.caller_changes_max = 2).await;
     let api = TestApi::with_node(node, |_| {});

@@ -7,7 +7,10 @@ const KEY: [u8; 32] = [9; 32];
 impl TestApi {
     /// Starts a province with a bank key.
     async fn of_bank() -> Self {
-        let mut node = TestNode::start().await;
+        Self::of_bank_with(TestNode::start().await)
+    }
+
+    fn of_bank_with(mut node: TestNode) -> Self {
         node.context.rails.bank_inbound_key = Some(KEY.as_slice().into());
         Self::with_node(node, |_| {})
     }
@@ -95,6 +98,20 @@ async fn bank_unfreezes_binding_that_it_froze() {
     api.post(&format!("{account}/freeze"), "f2", password.clone()).await.is(200);
     api.execute(unfreeze("u3")).await.problem(422, "account_not_frozen");
     api.post(&format!("{account}/unfreeze"), "u4", password).await.is(200);
+}
+
+#[tokio::test(start_paused = true)]
+async fn bank_and_upp_each_have_their_own_daily_changes() {
+    const UPP_KEY: [u8; 32] = [7; 32];
+    let mut node = TestNode::start_with(|settings| settings.http.partner_changes_max = 2).await;
+    node.context.rails.upp_inbound_key = Some(UPP_KEY.as_slice().into());
+    let api = TestApi::of_bank_with(node);
+    for (path, key) in [("/v1/bank/bindings", KEY), ("/v1/upp/payments", UPP_KEY)] {
+        for status in [400, 400, 429] {
+            let now = api.node.context.env.clock.wall_ms();
+            api.execute(TestRequest::post(path, "junk", &json!({})).signed(&key, now)).await.is(status);
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -76,6 +76,20 @@ async fn confirmation_code_pays_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn channel_whose_orders_are_confirmed_exceeds_its_daily_changes() {
+    let node = TestNode::start_with(|settings| settings.http.partner_changes_max = 3).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 10).await;
+    let product = api.product(Scope::Local).await;
+    let token = mpss_core::staff::built_in::CHANNEL.token;
+    for turn in 0..4 {
+        let order = api.post_as(token, "/v1/orders", &format!("o{turn}"), without_password(1, &product)).await.is(201);
+        let agreement = confirmation(&order.text("order_id"), &api.code_sent(), "agree");
+        api.post_as(token, "/v1/confirmations", &format!("c{turn}"), agreement).await.is(201);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn refusal_and_wrong_codes_move_no_money() {
     let api = TestApi::open().await;
     let account = api.account(1, 10).await;
