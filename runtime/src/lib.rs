@@ -16,6 +16,7 @@ pub mod movable_clock;
 pub mod node_name;
 pub mod random;
 pub mod real;
+pub mod slots;
 pub mod spawn;
 pub mod testing;
 pub mod transport;
@@ -28,6 +29,7 @@ pub use keyed_disk::with_cipher;
 pub use movable_clock::MovableClock;
 pub use node_name::NodeName;
 pub use random::Random;
+pub use slots::{Slot, Slots};
 pub use spawn::{Spawner, TaskHandle};
 pub use transport::{CallError, Handler, Transport};
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use mpss_runtime::Clock;
+use mpss_runtime::{Clock, Slots};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
@@ -28,8 +28,8 @@ pub(super) struct ConnectionLimit {
     /// Monotonic time of the last scan for idle connections, in ms.
     scanned_at_ms: AtomicU64,
     connections: Mutex<BTreeMap<u64, Arc<Progress>>>,
-    /// Number of long-lived unauthenticated connections, by address key.
-    unauthenticated: Mutex<BTreeMap<u64, usize>>,
+    /// The long-lived unauthenticated connections, by address key.
+    unauthenticated: Slots<u64>,
 }
 
 /// A slot that is reserved for the next connection.
@@ -40,8 +40,8 @@ pub(super) struct Slot {
     limit: Arc<ConnectionLimit>,
     number: u64,
     progress: Arc<Progress>,
-    /// The address key that this connection is counted under while it is unauthenticated.
-    counted_address: Option<u64>,
+    /// Counts this connection for its address while it is unauthenticated.
+    counted_address: Option<mpss_runtime::Slot<u64>>,
     _permit: OwnedSemaphorePermit,
 }
 
@@ -118,25 +118,13 @@ impl Slot {
     /// Returns `false` if the connection is unauthenticated and `address` already has `address_max` of those.
     pub(super) fn is_within_address_limit(&mut self, address: u64, address_max: usize) -> bool {
         if self.progress.is_authenticated.load(Ordering::Relaxed) {
-            self.uncount_address();
-        } else if self.counted_address.is_none() {
-            let mut unauthenticated = self.limit.unauthenticated.lock();
-            let count = unauthenticated.entry(address).or_default();
-            if *count >= address_max {
-                return false;
-            }
-            *count += 1;
-            self.counted_address = Some(address);
+            self.counted_address = None;
+            return true;
         }
-        true
-    }
-
-    fn uncount_address(&mut self) {
-        let Some(address) = self.counted_address.take() else { return };
-        let mut unauthenticated = self.limit.unauthenticated.lock();
-        if let Some(count @ 2..) = unauthenticated.remove(&address) {
-            unauthenticated.insert(address, count - 1);
+        if self.counted_address.is_none() {
+            self.counted_address = self.limit.unauthenticated.try_take(address, address_max);
         }
+        self.counted_address.is_some()
     }
 
     pub(super) fn progress(&self) -> Arc<Progress> {
@@ -146,7 +134,6 @@ impl Slot {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        self.uncount_address();
         self.limit.connections.lock().remove(&self.number);
     }
 }
