@@ -4,6 +4,7 @@ import collections
 import contextlib
 import http.server
 import json
+import resource
 import socket
 import ssl
 import subprocess
@@ -148,6 +149,16 @@ def test_burst_of_600_connections_from_one_address_is_served(province, entrance)
     connections = [socket.create_connection((province.entrances[entrance], PUBLIC), TIMEOUT, listener.source) for _ in range(600)]
     with ThreadPoolExecutor(32) as threads:
         expect("the responses", collections.Counter(threads.map(status_line, connections)), {"HTTP/1.1 200 OK": 600})
+
+
+def test_address_with_too_many_connections_at_haproxy_is_refused_alone(province):
+    greedy = client(province, "haproxy", PUBLIC, "127.0.7.1")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    with contextlib.ExitStack() as stack:
+        for _ in range(1_024):
+            stack.enter_context(socket.create_connection((province.entrances["haproxy"], PUBLIC), TIMEOUT, greedy.source))
+        until("its next connection is refused", TIMEOUT, lambda: not greedy.is_ready())
+        assert client(province, "haproxy", PUBLIC, "127.0.7.2").is_ready()
 
 
 def test_unfinished_bodies_use_up_only_their_senders_share(province):
