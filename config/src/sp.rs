@@ -13,6 +13,7 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "sp.target_scheme", kind: Kind::OneOf(&["http", "https"]) },
     number("sp.requests_per_second", 0, 1_000_000, "requests per second (0 for no limit)"),
     number("sp.nonces_max", 1_000, 100_000_000, "signatures"),
+    number("sp.bill_queries_in_flight_max", 1, 65_536, "queries"),
 ];
 
 /// The direct HTTP interface for SPs.
@@ -33,6 +34,8 @@ pub struct SpSettings {
     /// Capacity of the replay cache, in signatures; each is kept for at most ten minutes. While it is full, signed
     /// requests are rate-limited.
     pub nonces_max: usize,
+    /// Maximum number of bill queries that await one SP, per node. Further ones get 503 immediately.
+    pub bill_queries_in_flight_max: usize,
 }
 
 impl SpSettings {
@@ -69,6 +72,7 @@ impl std::fmt::Debug for SpSettings {
             .field("target_scheme", &self.target_scheme)
             .field("requests_per_second", &self.requests_per_second)
             .field("nonces_max", &self.nonces_max)
+            .field("bill_queries_in_flight_max", &self.bill_queries_in_flight_max)
             .finish_non_exhaustive()
     }
 }

@@ -24,6 +24,8 @@ use parking_lot::Mutex;
 pub(crate) enum Urgency {
     /// A caller waits.
     Waiting,
+    /// A long poll. It never is the probe, because all other calls would be refused for as long as it waits.
+    LongPoll,
     /// A store-and-forward call. It is retried anyway, so it may probe before the open period ends.
     Stored,
 }
@@ -70,11 +72,11 @@ impl Circuits {
         let probe = match circuit.open_until {
             None => false,
             Some(until) => {
-                if circuit.probing || (now < until && urgency == Urgency::Waiting) {
+                if circuit.probing || (now < until && urgency != Urgency::Stored) {
                     return None;
                 }
-                circuit.probing = true;
-                true
+                circuit.probing = urgency != Urgency::LongPoll;
+                circuit.probing
             }
         };
         circuit.calls += 1;
@@ -132,6 +134,16 @@ mod tests {
 
     fn seconds(seconds: u64) -> Duration {
         Duration::from_secs(seconds)
+    }
+
+    #[test]
+    fn long_poll_does_not_keep_other_calls_from_probing() {
+        let circuits = Arc::new(Circuits::new(1, OPEN_FOR));
+        let admit = |urgency, now| circuits.admit(ProvinceId::NATIONAL, urgency, now);
+        admit(Urgency::Waiting, seconds(0)).expect("closed").failed(seconds(0));
+        assert!(admit(Urgency::LongPoll, seconds(1)).is_none());
+        let _waiting = admit(Urgency::LongPoll, OPEN_FOR).expect("half open");
+        assert!(admit(Urgency::Waiting, OPEN_FOR).is_some());
     }
 
     fn opened() -> (Arc<Circuits>, ProvinceId) {

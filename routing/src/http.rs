@@ -11,6 +11,7 @@ use mpss_domain::ProvinceId;
 use mpss_runtime::real::TokioClock;
 use mpss_runtime::{BoxFuture, Clock, Spawner};
 use parking_lot::Mutex;
+use tokio::sync::Semaphore;
 
 use crate::batch::Queue;
 use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
@@ -19,6 +20,12 @@ use crate::wire::{BatchCall, FORWARDED_PATH, FORWARDED_REQUEST_HEADER, moves_mon
 
 /// Maximum size of a response body, in bytes. A forwarded request can return an attachment of 5 MiB.
 pub const REPLY_BYTES_MAX: usize = 6 * 1024 * 1024;
+
+/// Memory for the large responses that one client is receiving, in bytes. Further ones wait. Each node of another province has its own client.
+const ARRIVING_BYTES_MAX: usize = 32 * 1024 * 1024;
+
+/// Size up to which a response does not count towards [`ARRIVING_BYTES_MAX`], so that downloads cannot stop payments.
+const SMALL_REPLY_BYTES: usize = 16 * 1024;
 
 /// Connect timeout for one node. It is short so that the province's other nodes can be tried within one attempt.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -296,7 +303,8 @@ pub type FailureCallback = Box<dyn Fn(&reqwest::Error) + Send + Sync>;
 /// Panics if `builder` is configured with a TLS library other than reqwest's.
 #[must_use]
 pub fn sockets_of(builder: reqwest::ClientBuilder, on_failure: FailureCallback) -> Arc<dyn NodeLink> {
-    Arc::new(Sockets(builder.build().expect("the client loads no system configuration"), on_failure))
+    let client = builder.build().expect("the client loads no system configuration");
+    Arc::new(Sockets { client, on_failure, arriving_bytes: Semaphore::new(ARRIVING_BYTES_MAX) })
 }
 
 /// Returns a client builder for calls between nodes. It trusts none of the system's CAs.
@@ -317,7 +325,11 @@ pub fn client_builder() -> reqwest::ClientBuilder {
 }
 
 /// HTTP/1.1 over sockets.
-struct Sockets(reqwest::Client, FailureCallback);
+struct Sockets {
+    client: reqwest::Client,
+    on_failure: FailureCallback,
+    arriving_bytes: Semaphore,
+}
 
 impl Sockets {
     async fn request(
@@ -334,17 +346,17 @@ impl Sockets {
             return Err(NoReply::NotSent);
         };
         let address = format!("{}{}", url.trim_end_matches('/'), call.path);
-        let mut request = self.0.request(method, address).timeout(deadline).body(call.body.clone());
+        let mut request = self.client.request(method, address).timeout(deadline).body(call.body.clone());
         for (name, value) in &call.headers {
             request = request.header(name, value);
         }
         let mut response = request.send().await.map_err(|error| {
             tracing::debug!(url, error = &error as &dyn std::error::Error, "no reply");
-            (self.1)(&error);
+            (self.on_failure)(&error);
             if error.is_connect() || error.is_builder() { NoReply::NotSent } else { NoReply::Unknown }
         })?;
         let sink = sink.filter(|_| response.status() == reqwest::StatusCode::OK);
-        let body = read_body(&mut response, sink).await.map_err(|what| {
+        let body = read_body(&mut response, sink, &self.arriving_bytes, deadline).await.map_err(|what| {
             tracing::debug!(url, what, "a reply could not be read");
             NoReply::Unknown
         })?;
@@ -388,16 +400,31 @@ impl std::fmt::Debug for HttpPeers {
 }
 
 /// Reads the body into `sink` if there is one, and otherwise returns it.
-async fn read_body(response: &mut reqwest::Response, sink: Option<BodySink>) -> Result<Bytes, String> {
+async fn read_body(
+    response: &mut reqwest::Response,
+    sink: Option<BodySink>,
+    memory: &Semaphore,
+    timeout: Duration,
+) -> Result<Bytes, String> {
     let too_large = || format!("more than {REPLY_BYTES_MAX} bytes");
     if response.content_length().is_some_and(|length| length > REPLY_BYTES_MAX as u64) {
         return Err(too_large());
     }
-    let (mut body, mut bytes) = (BytesMut::new(), 0);
+    let expected_bytes = u32::try_from(response.content_length().unwrap_or(REPLY_BYTES_MAX as u64)).unwrap_or(u32::MAX);
+    let (mut body, mut bytes, mut reserved) = (BytesMut::new(), 0, None);
     while let Some(chunk) = response.chunk().await.map_err(|error| error.to_string())? {
         bytes += chunk.len();
         if bytes > REPLY_BYTES_MAX {
             return Err(too_large());
+        }
+        if sink.is_none() && bytes > SMALL_REPLY_BYTES && reserved.is_none() {
+            // The whole body is reserved at once, so that responses do not wait for each other's parts.
+            reserved = tokio::select! {
+                biased;
+                permits = memory.acquire_many(expected_bytes) => permits.ok(),
+                // The client's own timeout does not end this wait.
+                () = TokioClock::new().sleep(timeout) => return Err("no memory was free in time".to_owned()),
+            };
         }
         match &sink {
             Some(sink) => sink.send(chunk).map_err(|error| error.to_string())?,

@@ -18,6 +18,7 @@ pub mod national_plan;
 pub mod notes;
 pub mod peer;
 pub mod plan_file;
+pub mod prefer;
 mod response;
 pub mod route;
 pub mod subscribers;

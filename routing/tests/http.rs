@@ -309,6 +309,23 @@ async fn response_of_maximum_size_is_read() {
 }
 
 #[tokio::test]
+async fn unfinished_large_responses_hold_up_only_other_large_ones() {
+    let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {REPLY_BYTES_MAX}\r\n\r\n");
+    let stalling = Node::start(Behaviour::Responds(head + &"x".repeat(100_000))).await;
+    let (large, small) = (Node::start(ok_with(&"x".repeat(REPLY_BYTES_MAX))).await, Node::start(ok_with("ok")).await);
+    let (link, call, urls) = (mpss_routing::http::sockets(), call(), [stalling.url(), large.url(), small.url()]);
+    let stalled = futures::future::join_all((0..5).map(|_| link.send(&urls[0], &call, 9 * DEADLINE)));
+    let others = async {
+        while link.send(&urls[1], &call, DEADLINE / 10).await.is_ok() {}
+        link.send(&urls[2], &call, DEADLINE).await
+    };
+    tokio::select! {
+        _ = stalled => panic!("large responses were read all the time"),
+        reply = others => assert_eq!(reply.unwrap().body, "ok"),
+    }
+}
+
+#[tokio::test]
 async fn addresses_change_while_running() {
     let (old, new) = (Node::start(ok_with("old")).await, Node::start(ok_with("new")).await);
     let peers = peers(&[old.url()]);

@@ -98,6 +98,8 @@ pub struct Context {
     pub drain: Drain,
     /// The memory for request bodies.
     pub bodies: BodyBudget,
+    /// The bill queries that await each SP.
+    pub bill_queries: mpss_runtime::Slots<mpss_domain::SpId>,
     /// The webhook attempts that this node has made.
     pub webhooks: WebhookLog,
     /// Progress of this node's accounting jobs.
@@ -268,6 +270,7 @@ pub async fn context(
     let settings = Arc::new(settings);
     Ok(Context {
         bodies: BodyBudget::new(settings.http.buffered_bytes_max),
+        bill_queries: mpss_runtime::Slots::default(),
         province,
         number,
         replica,

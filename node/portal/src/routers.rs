@@ -12,6 +12,7 @@ use axum::response::Response;
 use mpss_api::InProcessClient;
 use mpss_api::access::with_browser_headers;
 use mpss_core::context::Context;
+use mpss_http::admission::Admission;
 use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::route_metrics::RouteMetrics;
@@ -98,7 +99,7 @@ fn router_of(
     let guard = Guard(Arc::new(GuardConfig {
         clock: Arc::clone(&context.env.clock),
         in_flight: in_flight.clone(),
-        admission: None,
+        admission: matches!(site, Site::Subscribers).then(|| Admission::of(&context)),
         timeout: Duration::from_millis(listener.request_timeout_ms),
         body_timeout,
         metrics: RouteMetrics::new(metrics),

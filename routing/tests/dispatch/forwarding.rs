@@ -66,6 +66,7 @@ fn forwarding_uses_caller_timeout() {
         (vec![("mpss-deadline-ms", "1500")], 1_500),
         (vec![("mpss-deadline-ms", "999999999")], 60_000),
         (vec![("prefer", "wait=20")], 28_000),
+        (vec![("prefer", "Wait = 99")], 68_000),
         (vec![("mpss-deadline-ms", "soon")], 8_000),
     ] {
         let setup = fixture(vec![], LinkFault::RequestLost);

@@ -8,12 +8,12 @@
 //! long as its time stamp is valid, so different requests within one second are distinct. Each node has its own cache.
 //! A replay to another node passes this check, but then only gets the logged response of its `referenceCode`.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_core::caller::AuthMethod;
-use mpss_domain::LogTime;
+use mpss_domain::{LogTime, SpId};
 use mpss_gateways::isag_sps::{IsagSp, IsagSps};
 use mpss_gateways::parlay_x::digest;
 use parking_lot::Mutex;
@@ -96,7 +96,7 @@ impl Login {
             .chain_update(message)
             .finalize();
         let message_digest = u128::from_be_bytes(message_digest[..16].try_into().expect("SHA-256 has 32 bytes"));
-        match check.replays.lock().insert(message_digest, monotonic) {
+        match check.replays.lock().insert(sp.sp, message_digest, monotonic) {
             ReplayCheck::First => Ok(sp),
             ReplayCheck::Replay => Err(Code::Policy.with(["replay_refused"])),
             // Fail closed: a message that is not cached could be replayed.
@@ -133,33 +133,47 @@ enum ReplayCheck {
 }
 
 /// Replay cache of two generations. The older one is dropped once the newer one is `keep` old, so each entry is kept at
-/// least that long. It never holds more than `max` entries.
+/// least that long. It never holds more than `max` entries, and an SP never takes more than it leaves free.
 struct ReplayCache {
     keep: Duration,
     max: usize,
     started: Duration,
     newer: HashSet<u128>,
     older: HashSet<u128>,
+    /// The number of each SP's entries in the newer generation, and in the older one.
+    counts: BTreeMap<SpId, [usize; 2]>,
 }
 
 impl ReplayCache {
     fn new(keep: Duration, max: usize) -> Self {
-        Self { keep, max, started: Duration::ZERO, newer: HashSet::new(), older: HashSet::new() }
+        Self {
+            keep,
+            max,
+            started: Duration::ZERO,
+            newer: HashSet::new(),
+            older: HashSet::new(),
+            counts: BTreeMap::new(),
+        }
     }
 
-    fn insert(&mut self, message_digest: u128, now: Duration) -> ReplayCheck {
+    fn insert(&mut self, sp: SpId, message_digest: u128, now: Duration) -> ReplayCheck {
         let age = now.saturating_sub(self.started);
         if age >= self.keep {
             let newer = std::mem::take(&mut self.newer);
             self.older = if age < 2 * self.keep { newer } else { HashSet::new() };
             self.started = now;
+            for counts in self.counts.values_mut() {
+                *counts = [0, if age < 2 * self.keep { counts[0] } else { 0 }];
+            }
         }
+        let counts = self.counts.entry(sp).or_default();
         if self.newer.contains(&message_digest) || self.older.contains(&message_digest) {
             ReplayCheck::Replay
-        } else if self.newer.len() + self.older.len() >= self.max {
+        } else if self.newer.len() + self.older.len() + counts[0] + counts[1] >= self.max {
             ReplayCheck::Full
         } else {
             self.newer.insert(message_digest);
+            counts[0] += 1;
             ReplayCheck::First
         }
     }
@@ -273,14 +287,14 @@ mod tests {
 
     #[test]
     fn replayed_message_is_rejected() {
-        let (login, now) = (login(3), at("2026-07-22T10:10:15+08:00"));
+        let (login, now) = (login(6), at("2026-07-22T10:10:15+08:00"));
         let first = header(NUMBER, PASSWORD, STAMP);
         assert_eq!(admit_result(&login, &first, b"message", now), NUMBER);
         assert_eq!(admit_result(&login, &first, b"message", now), "replay_refused");
         assert_eq!(admit_result(&login, &first, b"another", now), NUMBER);
         let later = header(NUMBER, &sp_password(NUMBER, SECRET, "0722101012"), "0722101012");
         assert_eq!(admit_result(&login, &later, b"message", now), NUMBER, "a retry has a new time stamp");
-        // A full cache evicts nothing.
+        // The SP has half of the cache, and nothing is evicted.
         assert_eq!(admit_result(&login, &later, b"fourth", now), "resources");
         assert_eq!(admit_result(&login, &first, b"message", now), "replay_refused");
     }
@@ -294,18 +308,35 @@ mod tests {
         assert_eq!(admit_result(&login, &header(NUMBER, PASSWORD, STAMP), b"m", now), NUMBER);
     }
 
+    fn sp(serial: u16) -> SpId {
+        SpId::issue(LogTime(1_795_437_296_789), ProvinceId::NATIONAL, serial)
+    }
+
+    #[test]
+    fn one_sp_leaves_room_in_the_replay_cache_for_others() {
+        let mut replays = ReplayCache::new(Duration::from_secs(600), 8);
+        for (turn, now) in [(0, 0), (100, 1_200)] {
+            let mut fill = |serial| {
+                let digests = (0..9).map(|at| turn + 10 * u128::from(serial) + at);
+                let checks = digests.map(|digest| replays.insert(sp(serial), digest, Duration::from_secs(now)));
+                checks.filter(|check| *check == ReplayCheck::First).count()
+            };
+            assert_eq!([fill(1), fill(2)], [4, 2]);
+        }
+    }
+
     #[test]
     fn replay_cache_keeps_entries_for_the_whole_window() {
         let mut replays = ReplayCache::new(Duration::from_secs(600), 10);
         let s = Duration::from_secs;
-        assert_eq!(replays.insert(1, s(1)), ReplayCheck::First);
-        assert_eq!(replays.insert(2, s(599)), ReplayCheck::First);
-        assert_eq!(replays.insert(2, s(1_198)), ReplayCheck::Replay, "599 s later");
-        assert_eq!(replays.insert(3, s(1_199)), ReplayCheck::First);
-        assert_eq!(replays.insert(2, s(1_199)), ReplayCheck::Replay);
-        assert_eq!(replays.insert(3, s(1_799)), ReplayCheck::Replay, "600 s later");
-        assert_eq!(replays.insert(2, s(2_000)), ReplayCheck::First);
-        assert_eq!(replays.insert(3, s(9_000)), ReplayCheck::First, "all entries expired");
+        assert_eq!(replays.insert(sp(1), 1, s(1)), ReplayCheck::First);
+        assert_eq!(replays.insert(sp(1), 2, s(599)), ReplayCheck::First);
+        assert_eq!(replays.insert(sp(1), 2, s(1_198)), ReplayCheck::Replay, "599 s later");
+        assert_eq!(replays.insert(sp(1), 3, s(1_199)), ReplayCheck::First);
+        assert_eq!(replays.insert(sp(1), 2, s(1_199)), ReplayCheck::Replay);
+        assert_eq!(replays.insert(sp(1), 3, s(1_799)), ReplayCheck::Replay, "600 s later");
+        assert_eq!(replays.insert(sp(1), 2, s(2_000)), ReplayCheck::First);
+        assert_eq!(replays.insert(sp(1), 3, s(9_000)), ReplayCheck::First, "all entries expired");
     }
 
     #[test]

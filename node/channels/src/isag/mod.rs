@@ -90,6 +90,13 @@ struct IsagParts {
     sms_rates: RateLimiter,
     /// Rate limit of failed authentications, by address and known SP: all SPs behind an ISAG have its address.
     failures: RateLimiter,
+    /// The address at which each SP was last authenticated, by the key of its number. Failures there do not lock it out,
+    /// because they may be those of another SP behind the same ISAG.
+    proven_addresses: parking_lot::Mutex<BTreeMap<u64, u64>>,
+    /// Rate limit of each SP for all requests.
+    rates: RateLimiter,
+    /// The charging requests of each SP that are in progress.
+    charges: mpss_runtime::Slots<mpss_domain::SpId>,
 }
 
 /// Returns the ISAG router and its counter of requests in flight.
@@ -121,11 +128,28 @@ fn router_with(
         timeout_header: None,
         upload_timeouts: BTreeMap::new(),
     }));
-    let sms_rates = RateLimiter::new(isag.sms_requests_per_second, &*context.env.random);
-    let failures = RateLimiter::new(http.address_requests_per_second, &*context.env.random);
+    let sms_rates =
+        RateLimiter::new("isag.sms_requests_per_second", isag.sms_requests_per_second, &*context.env.random);
+    let failures =
+        RateLimiter::new("http.address_requests_per_second", http.address_requests_per_second, &*context.env.random);
     let inbound_sms = SmsCommands::new(context.clone());
     let drained = axum::middleware::from_fn_with_state(context.drain.clone(), mpss_http::drain::refuse_clients);
-    let parts = IsagParts { context, serving, purchases, login, inbound_sms, body, sms_rates, failures };
+    let rates =
+        RateLimiter::new("sp.requests_per_second", context.settings.sp.requests_per_second, &*context.env.random);
+    let (proven_addresses, charges) = Default::default();
+    let parts = IsagParts {
+        context,
+        serving,
+        purchases,
+        login,
+        inbound_sms,
+        body,
+        sms_rates,
+        failures,
+        proven_addresses,
+        rates,
+        charges,
+    };
     let router = Router::new()
         .route(PATH, get(describe).post(handle))
         .layer(drained)
@@ -250,10 +274,13 @@ impl IsagParts {
         let claimed = (interface != Interface::SmsNotification)
             .then(|| header.sp.as_deref().filter(|number| self.login.knows(number)));
         let sender = key_of((address, claimed));
-        self.failures.check(sender, clock.monotonic()).map_err(|_| named(Code::NoResources.with([])))?;
+        let busy = || named(Code::NoResources.with([]));
+        if self.proven_addresses.lock().get(&key_of(claimed)) != Some(&address) {
+            self.failures.check(sender, clock.monotonic()).map_err(|_| busy())?;
+        }
         let counted = |fault: Fault| match self.failures.admit(sender, clock.monotonic()) {
             Ok(()) => named(fault),
-            Err(_) => named(Code::NoResources.with([])),
+            Err(_) => busy(),
         };
         if interface == Interface::SmsNotification {
             let caller = self.authenticate_isag(&header).map_err(counted)?;
@@ -264,6 +291,8 @@ impl IsagParts {
         }
         let (wall, monotonic) = (LogTime(clock.real_ms()), clock.monotonic());
         let sp = self.login.admit(&header, &message, wall, monotonic).map_err(counted)?;
+        self.proven_addresses.lock().insert(key_of(claimed), address);
+        self.rates.admit(key_of(sp.sp), monotonic).map_err(|_| busy())?;
         let caller = Caller::new(CallerIdentity::Sp(sp.sp), self.login.auth_method());
         caller.record();
         if interface == Interface::SendSms {
@@ -272,6 +301,8 @@ impl IsagParts {
             return sms_request.perform(&sms_operation, names).await.map_err(named);
         }
         let operation = Operation::read(interface, &envelope.body).map_err(named)?;
+        let share = self.context.settings.isag.requests_in_flight_max.div_ceil(4);
+        let _slot = self.charges.try_take(sp.sp, share).ok_or_else(busy)?;
         let charging = Charging { isag: self, sp: &sp, header: &header, caller };
         let result = charging.perform(&operation).await.map_err(named)?;
         Ok(success_response(interface, operation.name(), names, result.as_deref()))

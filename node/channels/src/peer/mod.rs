@@ -123,6 +123,8 @@ struct PeerState {
     body_timeout: Duration,
     /// Rate limit of each province.
     rates: Arc<RateLimiter>,
+    /// The requests of each province that are in progress.
+    requests: mpss_runtime::Slots<ProvinceId>,
     /// The wrong passwords that each province may send; `None` for no limit.
     failures: Option<Arc<FailureBudget>>,
     /// The payments, orders and SMS that each province may send, each of which is stored; `None` for no limit.
@@ -180,7 +182,11 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         timeout_header: Some(HeaderName::from_static(wire::DEADLINE_HEADER)),
         upload_timeouts: BTreeMap::new(),
     }));
-    let rates = Arc::new(RateLimiter::new(settings.province_requests_per_second, &*context.env.random));
+    let rates = Arc::new(RateLimiter::new(
+        "http.province_requests_per_second",
+        settings.province_requests_per_second,
+        &*context.env.random,
+    ));
     let failures = FailureBudget::new(
         "http.province_failures_max",
         settings.province_failures_max,
@@ -190,7 +196,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
     .map(Arc::new);
     let changes =
         FailureBudget::for_province_changes(settings.partner_changes_max, Arc::clone(&context.env.clock)).map(Arc::new);
-    let peer = PeerState { context, home, body_timeout, rates, failures, changes, directory_changes: Arc::default() };
+    let (requests, directory_changes) = Default::default();
+    let peer = PeerState { context, home, body_timeout, rates, requests, failures, changes, directory_changes };
     let router: Router = Router::new()
         .route(PAYMENTS, post(pay))
         .route(PAYMENT, get(payment_status))
@@ -241,6 +248,7 @@ struct Message {
     /// The verified signature and the certificate chain of its key.
     signature: Option<signature::Verified>,
     received_at: LogTime,
+    _slot: Option<mpss_runtime::Slot<ProvinceId>>,
 }
 
 impl PeerState {
@@ -276,9 +284,15 @@ impl FromRequest<PeerState> for Message {
             }
             None => Caller::new(CallerIdentity::Province(None), AuthMethod::Unauthenticated),
         };
-        let mut signature = None;
+        let (mut signature, mut slot) = (None, None);
         if let Some(province) = caller.province() {
             peer.rates.admit(!u64::from(province.code()), peer.context.env.clock.monotonic())?;
+            let max = peer.context.settings.http.requests_in_flight_max.div_ceil(2);
+            slot = Some(peer.requests.try_take(province, max).ok_or_else(|| {
+                let detail =
+                    format!("a province may have {max} requests in progress, half of http.requests_in_flight_max");
+                Problem::detailed(ErrorCode::Busy, detail)
+            })?);
             signature = signature::take(&peer.context, province, &mut parts)?;
         }
         caller.record();
@@ -289,6 +303,7 @@ impl FromRequest<PeerState> for Message {
             caller,
             signature,
             received_at: LogTime(peer.context.env.clock.wall_ms()),
+            _slot: slot,
         })
     }
 }

@@ -56,12 +56,13 @@ impl Serving {
     ///
     /// # Errors
     /// [`RequestError::Refused`] if the product is not on sale or is not a bill payment; [`RequestError::Unavailable`]
-    /// if the SP gives no usable response.
+    /// if the SP gives no usable response, or too many queries await it.
     pub async fn query_bill(&self, product: ProductId, number: BillNumber) -> Result<BillDetails, RequestError> {
         let query = |state: &State| prepare_enquiry(state, product, number);
         let enquiry = self.context.replica.read_linearizable(query).await??;
         enquiry.off_sale.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal)))?;
-        self.bill_details(enquiry).await
+        // Any caller can ask, so half of the window is kept for payments.
+        self.bill_details(enquiry, self.context.settings.sp.bill_queries_in_flight_max.div_ceil(2)).await
     }
 
     /// Checks that the bill is still as the payer saw it, and returns it with the customer that the SP names. A retried
@@ -101,7 +102,7 @@ impl Serving {
                 Err(RequestError::refused(Refusal::PriceChanged))
             };
         }
-        let details = self.bill_details(enquiry).await?;
+        let details = self.bill_details(enquiry, self.context.settings.sp.bill_queries_in_flight_max).await?;
         match (details.status, details.amount) {
             (BillStatus::Due, Some(amount)) if amount == bill.amount => Ok(Bill { customer: details.customer, ..bill }),
             (BillStatus::Due, _) => Err(RequestError::refused(Refusal::PriceChanged)),
@@ -114,7 +115,12 @@ impl Serving {
         }
     }
 
-    async fn bill_details(&self, enquiry: Enquiry) -> Result<BillDetails, RequestError> {
+    async fn bill_details(&self, enquiry: Enquiry, max: usize) -> Result<BillDetails, RequestError> {
+        let _slot = self.context.bill_queries.try_take(enquiry.sp, max).ok_or_else(|| {
+            RequestError::Unavailable(format!(
+                "{max} queries await the SP of this bill (sp.bill_queries_in_flight_max)"
+            ))
+        })?;
         let response = self.context.sps.bill(&enquiry.url, enquiry.query).await.map_err(|error| {
             tracing::warn!(%error, "a bill query to an SP failed");
             RequestError::Unavailable("the SP of this bill is not responding".into())

@@ -24,7 +24,7 @@ use serde::Deserialize;
 use crate::access::credential::Credential;
 use crate::access::guesses::Source;
 use crate::access::operations::OwnBodyLimits;
-use crate::api_state::{ApiParts, ApiState};
+use crate::api_state::{ApiParts, ApiState, WaitSlots};
 
 /// The header in which a forwarding province names the channel that it has authenticated.
 pub const FORWARDED_CHANNEL: &str = "mpss-forwarded-channel";
@@ -77,7 +77,7 @@ impl ApiParts {
     }
 }
 
-fn body_sender(caller: &Caller, parts: &Parts) -> BodySender {
+pub(crate) fn body_sender(caller: &Caller, parts: &Parts) -> BodySender {
     match Source::of_request(caller, parts) {
         Source::Anonymous(address) | Source::Subscriber(address) => BodySender::Address(address),
         Source::Named(key) => BodySender::Named(key),
@@ -105,6 +105,13 @@ impl ApiRequest {
     /// Returns the sender, as limits count it.
     pub fn source(&self) -> Source {
         Source::of_request(&self.caller, &self.parts)
+    }
+
+    /// Returns the time of `Prefer: wait=N`, with the slots to hold meanwhile. The preference is optional, so it is
+    /// ignored if too many requests are waiting.
+    pub fn begin_wait(&self, api: &ApiParts) -> Option<(std::time::Duration, WaitSlots)> {
+        let wait = mpss_http::prefer::requested_wait(self.headers())?;
+        Some((wait, api.wait_slots(self.source(), self.caller.proven_number)?))
     }
 
     /// Returns the HTTP method.

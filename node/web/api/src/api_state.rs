@@ -17,9 +17,10 @@ use mpss_domain::number_plan::NumberInfo;
 use mpss_domain::sps::admission::SettlementAccount;
 use mpss_domain::{Command, LogTime, Msisdn, ProvinceId, Reply};
 use mpss_http::admission::Admission;
-use mpss_http::in_flight::InFlight;
+use mpss_http::in_flight::{InFlight, InFlightSlot};
 use mpss_http::rate_limit::{RateLimiter, key_of};
 use mpss_http::{ErrorCode, Problem};
+use mpss_runtime::{Slot, Slots};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::message_signature::Nonces;
 
@@ -35,7 +36,11 @@ use crate::leader::LeaderLink;
 pub type MetricsText = Arc<dyn Fn() -> String + Send + Sync>;
 
 /// The maximum number of long-polling requests. Further ones return immediately.
-const WAITS_MAX: usize = 4_096;
+const WAITS_MAX: usize = 2_048;
+/// The same for one subscriber.
+const SUBSCRIBER_WAITS_MAX: usize = 16;
+/// The same for any other caller, and for the requests that one province forwards.
+const CALLER_WAITS_MAX: usize = 256;
 /// Maximum number of searches of the catalogue that run or wait.
 const CATALOGUE_SEARCHES_MAX: usize = 16;
 
@@ -79,6 +84,12 @@ impl std::fmt::Debug for HttpOptions {
     }
 }
 
+/// The slots of one long-polling request. Released on drop.
+pub struct WaitSlots {
+    _of_node: InFlightSlot,
+    _of_caller: Slot<u64>,
+}
+
 /// Shared state of the public API's handlers. Cheap to clone.
 #[derive(Clone)]
 pub struct ApiState(Arc<ApiParts>);
@@ -99,7 +110,11 @@ pub struct ApiParts {
     /// The client for requests that only the leader can serve.
     pub leader: LeaderLink,
     /// Counts long-polling requests.
-    pub waits: InFlight,
+    waits: InFlight,
+    /// Counts them by the key of their caller.
+    waits_by_caller: Slots<u64>,
+    /// Counts the forwarded requests that await each province.
+    pub(crate) forwards: Slots<ProvinceId>,
     /// Counts the checks that await the identity service.
     pub identity_checks: InFlight,
     /// Counts the searches of the catalogue that run or wait.
@@ -149,7 +164,11 @@ impl ApiState {
         document: Bytes,
         operations: &'static Operations,
     ) -> Self {
-        let rates = RateLimiter::new(options.subscriber_requests_per_second, &*context.env.random);
+        let rates = RateLimiter::new(
+            "http.subscriber_requests_per_second",
+            options.subscriber_requests_per_second,
+            &*context.env.random,
+        );
         Self(Arc::new(ApiParts {
             today: DailySalesCache::default(),
             custody: CustodyCache::default(),
@@ -163,6 +182,8 @@ impl ApiState {
             serving,
             leader: LeaderLink::new(context.nodes.clone(), options.request_timeout),
             waits: InFlight::new(WAITS_MAX),
+            waits_by_caller: Slots::default(),
+            forwards: Slots::default(),
             catalogue_searches: InFlight::new(CATALOGUE_SEARCHES_MAX),
             catalogue_search: Arc::default(),
             identity_checks: InFlight::new(context.settings.identity.in_flight_max),
@@ -171,7 +192,11 @@ impl ApiState {
             document,
             operations,
             nonces: Nonces::new(context.settings.sp.nonces_max),
-            sp_rates: RateLimiter::new(context.settings.sp.requests_per_second, &*context.env.random),
+            sp_rates: RateLimiter::new(
+                "sp.requests_per_second",
+                context.settings.sp.requests_per_second,
+                &*context.env.random,
+            ),
             rates,
             options,
             context,
@@ -193,6 +218,15 @@ impl ApiParts {
     /// Returns the real time in ms since the Unix epoch, which callers use to date signatures and calls.
     pub fn real_ms(&self) -> u64 {
         self.context.env.clock.real_ms()
+    }
+
+    /// Takes the slots for a long poll, unless its caller or the node has too many.
+    pub(crate) fn wait_slots(&self, source: Source, subscriber: Option<Msisdn>) -> Option<WaitSlots> {
+        let (key, max) = match subscriber.filter(|_| !matches!(source, Source::Forwarded(_))) {
+            Some(msisdn) => (key_of(msisdn), SUBSCRIBER_WAITS_MAX),
+            None => (key_of(source), CALLER_WAITS_MAX),
+        };
+        Some(WaitSlots { _of_caller: self.waits_by_caller.try_take(key, max)?, _of_node: self.waits.try_acquire()? })
     }
 
     /// Counts a request against the rate limit of one subscriber or account. Each source has its own bucket, so that

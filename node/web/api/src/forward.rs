@@ -10,6 +10,7 @@ use axum::response::Response;
 use mpss_core::home::authorization::AgreedPayment;
 use mpss_core::request_error::RequestError;
 use mpss_domain::{Msisdn, ProvinceId, Refusal};
+use mpss_http::body::reserved;
 use mpss_http::guard::is_write;
 use mpss_http::prefer::PREFER;
 use mpss_http::problem::{NOT_DONE, REPLAYED};
@@ -21,7 +22,7 @@ use mpss_routing::wire::FORWARDED_AUTHORIZATION_HEADER;
 use mpss_routing::{PeerCall, PeerReply};
 use mpss_secrets::password::authorization::PayerProof;
 
-use crate::api_request::{ApiRequest, FORWARDED_CHANNEL, HandlerResult};
+use crate::api_request::{ApiRequest, FORWARDED_CHANNEL, HandlerResult, body_sender};
 use crate::api_state::ApiParts;
 
 /// The request headers that are forwarded.
@@ -130,9 +131,27 @@ impl ApiParts {
         })
     }
 
-    async fn send(&self, call: &ApiRequest, to: ProvinceId, peer_call: PeerCall) -> Result<PeerReply, Problem> {
+    async fn send(&self, call: &ApiRequest, to: ProvinceId, mut peer_call: PeerCall) -> Result<PeerReply, Problem> {
+        let wait = if is_write(call.method()) { None } else { call.begin_wait(self) };
+        if wait.is_none() && !is_write(call.method()) {
+            peer_call.headers.retain(|(name, _)| name != PREFER.as_str());
+        }
+        // A slow province must leave room for the requests that do not need it.
+        let max = self.options.requests_in_flight_max.div_ceil(4);
+        let _slot = self.forwards.try_take(to, max).ok_or_else(|| {
+            let detail = format!("{max} requests await province {to}, a quarter of http.requests_in_flight_max");
+            Problem::detailed(ErrorCode::Busy, detail)
+        })?;
         match self.context.dispatch.forward(to, peer_call).await {
-            Ok(reply) => Ok(reply),
+            Ok(reply) => {
+                // The caller may be slow to read it.
+                let reserve = |bytes| self.context.bodies.reserve(body_sender(&call.caller, &call.parts), bytes);
+                match reserved(reply.body, &reserve) {
+                    Ok(body) => Ok(PeerReply { body, ..reply }),
+                    Err(_) if is_write(call.method()) => Err(ErrorCode::OutcomeUnknown.into()),
+                    Err(exceeded) => Err(exceeded.into()),
+                }
+            }
             Err(error) if is_write(call.method()) => Err(RequestError::from(error).into()),
             Err(error) => Err(Problem::from_read_error(error.into())),
         }

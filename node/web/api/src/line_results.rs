@@ -103,7 +103,7 @@ pub async fn propose(
 /// # Errors
 /// [`ErrorCode::Busy`], because the streaming response counts as a request in flight.
 pub fn respond(api: &ApiState, results: BoxStream<'static, LineResult>) -> HandlerResult {
-    let slot = api.in_flight.try_acquire().ok_or_else(|| Problem::new(ErrorCode::Busy))?;
+    let slot = api.in_flight.try_acquire().ok_or_else(|| api.in_flight.refusal())?;
     let lines = results.map(Some).chain(futures::stream::iter([None]));
     let body = lines.scan((FileLineCounts::default(), slot), |(counts, _slot), line| {
         let json = match line {

@@ -36,9 +36,9 @@ pub struct RemoteAddress(pub IpAddr);
 #[derive(Debug, Clone, Copy)]
 pub struct OverTls;
 
-/// Response extension: the caller is authenticated, so its connection is exempt from the per-address limit.
+/// Response extension: the caller with this key is authenticated, so its connection counts for it and not for its address.
 #[derive(Debug, Clone, Copy)]
-pub struct Authenticated;
+pub struct Authenticated(pub u64);
 
 impl Accept for TcpListener {
     type Stream = TcpStream;

@@ -41,7 +41,9 @@ pub(crate) struct PausedUntil(pub(crate) Duration);
 
 impl IntoResponse for PausedUntil {
     fn into_response(self) -> Response {
-        let mut response = Problem::new(ErrorCode::Busy).into_response();
+        let detail =
+            "requests wait longer than http.queue_delay_ms for one of the places of http.requests_admitted_max";
+        let mut response = Problem::detailed(ErrorCode::Busy, detail).into_response();
         response.headers_mut().insert(RETRY_AFTER, HeaderValue::from(PAUSE_S));
         response.extensions_mut().insert(self);
         response

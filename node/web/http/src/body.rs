@@ -60,6 +60,19 @@ pub async fn read_body(
     }
 }
 
+/// Returns `body` with its memory reserved until the last clone is dropped.
+///
+/// # Errors
+/// Those of `reserve`.
+pub fn reserved(body: Bytes, reserve: Reserve<'_>) -> Result<Bytes, BudgetExceeded> {
+    if body.len() <= UNRESERVED_BYTES {
+        return Ok(body);
+    }
+    let mut buffer = Buffer::default();
+    buffer.append(&body, body.len(), reserve)?;
+    Ok(Bytes::from_owner(buffer))
+}
+
 /// The chunks of a body so far, and the reservations that cover their capacity.
 #[derive(Default)]
 struct Buffer {

@@ -1,5 +1,5 @@
 //! Connection limit of a listener. Each connection holds one slot. When all slots are in use, the longest-idle
-//! connections are closed to admit new ones.
+//! connections are closed to admit new ones, and then those of the party that has the most.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,10 +19,23 @@ const SCAN_INTERVAL: Duration = Duration::from_millis(20);
 /// One scan evicts up to this fraction (1/N) of the slots, so that a burst does not cost one scan per new connection.
 const EVICTION_DIVISOR: usize = 32;
 
+/// The party that a connection counts for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Holder {
+    /// An unauthenticated client, with the key of its address.
+    Address(u64),
+    /// An authenticated caller, with its key.
+    Caller(u64),
+    /// The nodes of the province with this code.
+    Province(u8),
+}
+
 /// The connection slots of one listener.
 pub(super) struct ConnectionLimit {
     free: Arc<Semaphore>,
     capacity: usize,
+    /// Number of connections that one party keeps while they are busy, even if the listener is full.
+    kept_max: usize,
     clock: Arc<dyn Clock>,
     next: AtomicU64,
     /// Monotonic time of the last scan for idle connections, in ms.
@@ -46,11 +59,12 @@ pub(super) struct Slot {
 }
 
 impl ConnectionLimit {
-    pub(super) fn new(capacity: usize, clock: Arc<dyn Clock>) -> Arc<Self> {
+    pub(super) fn new(capacity: usize, kept_max: usize, clock: Arc<dyn Clock>) -> Arc<Self> {
         let (next, scanned_at_ms, connections, unauthenticated) = Default::default();
         Arc::new(Self {
             free: Arc::new(Semaphore::new(capacity)),
             capacity,
+            kept_max,
             clock,
             next,
             scanned_at_ms,
@@ -59,13 +73,13 @@ impl ConnectionLimit {
         })
     }
 
-    /// Waits until a slot is free and reserves it. Evicts idle connections if none is free.
+    /// Waits until a slot is free and reserves it. Evicts connections if none is free.
     pub(super) async fn free(&self) -> FreeSlot {
         loop {
             if let Ok(permit) = Arc::clone(&self.free).try_acquire_owned() {
                 return FreeSlot(permit);
             }
-            self.evict_idle();
+            self.evict();
             tokio::select! {
                 biased;
                 permit = Arc::clone(&self.free).acquire_owned() => {
@@ -76,10 +90,10 @@ impl ConnectionLimit {
         }
     }
 
-    /// Assigns a reserved slot to a connection, whose idle time starts now.
-    pub(super) fn take(self: &Arc<Self>, FreeSlot(permit): FreeSlot) -> Slot {
+    /// Assigns a reserved slot to a connection, whose idle time starts now. A proxy's connection has no `holder`.
+    pub(super) fn take(self: &Arc<Self>, FreeSlot(permit): FreeSlot, holder: Option<Holder>) -> Slot {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
-        let progress = Arc::new(Progress::new(Arc::clone(&self.clock)));
+        let progress = Arc::new(Progress::new(Arc::clone(&self.clock), holder));
         self.connections.lock().insert(number, Arc::clone(&progress));
         Slot { limit: Arc::clone(self), number, progress, counted_address: None, _permit: permit }
     }
@@ -90,7 +104,7 @@ impl ConnectionLimit {
         let _ = self.free.acquire_many(capacity).await;
     }
 
-    fn evict_idle(&self) {
+    fn evict(&self) {
         let now = self.clock.monotonic();
         let scanned_at = Duration::from_millis(self.scanned_at_ms.load(Ordering::Relaxed));
         if now.saturating_sub(scanned_at) < SCAN_INTERVAL {
@@ -98,8 +112,10 @@ impl ConnectionLimit {
         }
         self.scanned_at_ms.store(now_ms(self.clock.as_ref()), Ordering::Relaxed);
         let connections = self.connections.lock();
+        let remains = |progress: &&Arc<Progress>| !progress.is_evicted.load(Ordering::Relaxed);
         let mut idle: Vec<_> = connections
             .values()
+            .filter(remains)
             .filter_map(|progress| Some((progress.idle_since()?, progress)))
             .filter(|(since, _)| now.saturating_sub(*since) >= EVICTABLE_AFTER)
             .collect();
@@ -108,16 +124,26 @@ impl ConnectionLimit {
             idle.select_nth_unstable_by_key(freed, |(since, _)| *since);
             idle.truncate(freed);
         }
-        for (_, progress) in idle {
-            progress.eviction.notify_one();
+        idle.iter().for_each(|(_, progress)| progress.evict());
+
+        // Connections that are still closing count too, or the next scan would turn to a smaller party.
+        let mut by_holder = BTreeMap::<Holder, Vec<_>>::new();
+        for progress in connections.values() {
+            if let Some(holder) = *progress.holder.lock() {
+                by_holder.entry(holder).or_default().push(progress);
+            }
         }
+        let mut largest = by_holder.into_values().max_by_key(Vec::len).unwrap_or_default();
+        largest.retain(remains);
+        let excess = largest.len().saturating_sub(self.kept_max);
+        largest.into_iter().take(excess.min(freed - idle.len())).for_each(|progress| progress.evict());
     }
 }
 
 impl Slot {
     /// Returns `false` if the connection is unauthenticated and `address` already has `address_max` of those.
     pub(super) fn is_within_address_limit(&mut self, address: u64, address_max: usize) -> bool {
-        if self.progress.is_authenticated.load(Ordering::Relaxed) {
+        if matches!(*self.progress.holder.lock(), Some(Holder::Caller(_))) {
             self.counted_address = None;
             return true;
         }
@@ -144,7 +170,8 @@ pub(super) struct Progress {
     /// Monotonic time at which the connection opened or its last response ended, in ms.
     idle_from_ms: AtomicU64,
     eviction: Notify,
-    is_authenticated: AtomicBool,
+    is_evicted: AtomicBool,
+    holder: Mutex<Option<Holder>>,
     /// Set between a refusal and the next request.
     pause: Mutex<Option<PausedUntil>>,
     bytes_since_response: AtomicU64,
@@ -159,15 +186,23 @@ pub(super) struct Counters {
     pub(super) requests_finished: u64,
 }
 
+impl Counters {
+    /// Returns `true` if a handler is running.
+    pub(super) const fn is_handling(self) -> bool {
+        self.requests_started != self.requests_finished
+    }
+}
+
 impl Progress {
-    fn new(clock: Arc<dyn Clock>) -> Self {
+    fn new(clock: Arc<dyn Clock>, holder: Option<Holder>) -> Self {
         let idle_from_ms = AtomicU64::new(now_ms(clock.as_ref()));
         let (bytes_since_response, requests_started, requests_finished) = Default::default();
         Self {
             clock,
             idle_from_ms,
             eviction: Notify::new(),
-            is_authenticated: false.into(),
+            is_evicted: false.into(),
+            holder: Mutex::new(holder),
             pause: Mutex::new(None),
             bytes_since_response,
             requests_started,
@@ -193,6 +228,11 @@ impl Progress {
         self.pause.lock().take()
     }
 
+    fn evict(&self) {
+        self.is_evicted.store(true, Ordering::Relaxed);
+        self.eviction.notify_one();
+    }
+
     /// Waits until the connection is chosen for eviction.
     pub(super) async fn evicted(&self) {
         self.eviction.notified().await;
@@ -201,7 +241,7 @@ impl Progress {
     /// Returns the monotonic time since which the connection is idle, or `None` if a request is arriving or in flight.
     fn idle_since(&self) -> Option<Duration> {
         let now = self.counters();
-        let is_idle = now.requests_started == now.requests_finished && now.bytes_since_response == 0;
+        let is_idle = !now.is_handling() && now.bytes_since_response == 0;
         is_idle.then(|| Duration::from_millis(self.idle_from_ms.load(Ordering::Relaxed)))
     }
 }
@@ -210,9 +250,11 @@ impl Progress {
 pub(super) struct ActiveRequest(Arc<Progress>);
 
 impl ActiveRequest {
-    /// Marks the connection as authenticated.
-    pub(super) fn mark_authenticated(&self) {
-        self.0.is_authenticated.store(true, Ordering::Relaxed);
+    /// Counts a client's connection for the caller with this key, instead of its address.
+    pub(super) fn mark_authenticated(&self, caller: u64) {
+        if let Some(holder @ (Holder::Address(_) | Holder::Caller(_))) = &mut *self.0.holder.lock() {
+            *holder = Holder::Caller(caller);
+        }
     }
 
     /// Makes `pause` apply to the connection's next request.
@@ -247,8 +289,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn unauthenticated_connections_are_limited_per_address() {
-        let limit = ConnectionLimit::new(9, Arc::new(TokioClock::new()));
-        let take = async || limit.take(limit.free().await);
+        let limit = ConnectionLimit::new(9, 9, Arc::new(TokioClock::new()));
+        let take = async || limit.take(limit.free().await, Some(Holder::Address(7)));
         let mut one = take().await;
         let mut two = take().await;
         let mut three = take().await;
@@ -261,7 +303,7 @@ mod tests {
             ],
             [true, true, false, true]
         );
-        ActiveRequest::new(&one.progress).mark_authenticated();
+        ActiveRequest::new(&one.progress).mark_authenticated(1);
         assert_eq!(
             [one.is_within_address_limit(7, 1), two.is_within_address_limit(7, 1), three.is_within_address_limit(7, 1)],
             [true, true, false]
@@ -271,11 +313,32 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
+    async fn full_listener_evicts_busy_connections_only_of_the_party_that_has_the_most() {
+        let limit = ConnectionLimit::new(9, 1, Arc::new(TokioClock::new()));
+        let mut slots = Vec::new();
+        for address in 0..9 {
+            // Four connections come from a proxy. One caller has three addresses, and a province two connections.
+            let holder = match address {
+                0..4 => None,
+                4..7 => Some(Holder::Address(address)),
+                _ => Some(Holder::Province(51)),
+            };
+            let slot = limit.take(limit.free().await, holder);
+            let request = ActiveRequest::new(&slot.progress);
+            request.mark_authenticated(1);
+            slots.push((slot, request));
+        }
+        assert!(timeout(EVICTABLE_AFTER * 9, limit.free()).await.is_err());
+        let evicted = (0..9).filter(|at| slots[*at].0.progress.is_evicted.load(Ordering::Relaxed));
+        assert_eq!(evicted.collect::<Vec<_>>(), [4, 5]);
+    }
+
+    #[tokio::test(start_paused = true)]
     async fn idle_time_starts_at_accept_not_at_slot_reservation() {
-        let limit = ConnectionLimit::new(1, Arc::new(TokioClock::new()));
+        let limit = ConnectionLimit::new(1, 1, Arc::new(TokioClock::new()));
         let free = limit.free().await;
         advance(EVICTABLE_AFTER * 9).await;
-        let slot = limit.take(free);
+        let slot = limit.take(free, None);
         let progress = slot.progress();
         assert!(timeout(EVICTABLE_AFTER / 2, limit.free()).await.is_err());
         assert!(futures::poll!(std::pin::pin!(progress.evicted())).is_pending());

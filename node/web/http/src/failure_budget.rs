@@ -18,6 +18,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// An attempt that is cancelled sooner counts as failed: its caller may have disconnected to avoid the count. A later
 /// cancellation has an unknown outcome.
 const EARLY_CANCEL: Duration = Duration::from_secs(1);
+/// An unfinished attempt is recent in the slice of this length in which it began, and in the next one.
+const SLICE_MS: u128 = 100;
 /// Number of attempts with an unknown outcome that count as one failure. At full cost, one election would lock out
 /// every busy caller.
 const UNKNOWN_PER_FAILURE: u32 = 10;
@@ -47,6 +49,19 @@ struct Bucket {
     empty_at: Duration,
     /// Number of unfinished attempts.
     pending: u32,
+    /// The number of those that began in `slice`, and in the one before.
+    recent: [u32; 2],
+    slice: u128,
+}
+
+impl Bucket {
+    fn advance(&mut self, now: Duration) {
+        let slice = now.as_millis() / SLICE_MS;
+        if slice > self.slice {
+            self.recent = [0, if slice == self.slice + 1 { self.recent[0] } else { 0 }];
+            self.slice = slice;
+        }
+    }
 }
 
 /// The failures that each caller may still have at this node.
@@ -58,6 +73,8 @@ pub struct FailureBudget {
     cost: Duration,
     /// What one success takes out of a bucket.
     refill: Duration,
+    /// What an unfinished attempt reserves once it is no longer recent, while the budget is almost unused.
+    slow_cost: Duration,
     clock: Arc<dyn Clock>,
     buckets: Mutex<BTreeMap<u64, Bucket>>,
     successes: Mutex<Successes>,
@@ -74,10 +91,19 @@ impl FailureBudget {
             period,
             cost,
             refill: cost / SUCCESSES_PER_FAILURE.into(),
+            slow_cost: cost,
             clock,
             buckets: Mutex::default(),
             successes: Mutex::default(),
         })
+    }
+
+    /// Lets an attempt that is waiting, for example for a bank, reserve only as much as an unknown outcome costs, so that
+    /// one slow partner does not hold up a caller's other purchases. That ends once a tenth of the budget is used, and
+    /// wrong guesses beyond the budget become a debt.
+    #[must_use]
+    pub fn with_slow_attempts(self) -> Self {
+        Self { slow_cost: self.cost / UNKNOWN_PER_FAILURE, ..self }
     }
 
     /// Creates a daily budget for changes, which sales refill.
@@ -121,8 +147,8 @@ impl FailureBudget {
     pub async fn begin(&self, key: u64) -> Result<Attempt<'_>, Problem> {
         loop {
             let now = self.clock.monotonic();
-            if self.reserve(key, now)? {
-                return Ok(Attempt { budget: self, key, begun: now, charge: None });
+            if let Some(slice) = self.reserve(key, now)? {
+                return Ok(Attempt { budget: self, key, begun: now, slice, charge: None });
             }
             self.clock.sleep(POLL_INTERVAL).await;
         }
@@ -134,18 +160,19 @@ impl FailureBudget {
     /// [`ErrorCode::TooManyRequests`] if the budget is used up.
     pub fn charge(&self, key: u64) -> Result<(), Problem> {
         let now = self.clock.monotonic();
-        if !self.reserve(key, now).unwrap_or(false) {
+        let Ok(Some(slice)) = self.reserve(key, now) else {
             let detail = format!(
                 "too many requests of this kind from this caller ({}); wait for the time in Retry-After",
                 self.limit
             );
             return Err(Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(self.cost));
-        }
-        Attempt { budget: self, key, begun: now, charge: None }.finish(true);
+        };
+        Attempt { budget: self, key, begun: now, slice, charge: None }.finish(true);
         Ok(())
     }
 
-    fn reserve(&self, key: u64, now: Duration) -> Result<bool, Problem> {
+    /// Returns the slice in which the attempt is counted, or `None` if it must wait.
+    fn reserve(&self, key: u64, now: Duration) -> Result<Option<u128>, Problem> {
         let mut buckets = self.buckets.lock();
         if buckets.len() >= KEYS_MAX {
             let mut times: Vec<_> = buckets.values().map(|bucket| bucket.empty_at).collect();
@@ -162,9 +189,14 @@ impl FailureBudget {
             );
             return Err(Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(level - self.period));
         }
-        let fits = level + self.cost * bucket.pending <= self.period;
+        bucket.advance(now);
+        let recent = bucket.recent[0] + bucket.recent[1];
+        let is_almost_unused = level <= self.period / UNKNOWN_PER_FAILURE;
+        let slow_cost = if is_almost_unused { self.slow_cost } else { self.cost };
+        let fits = level + self.cost * recent + slow_cost * (bucket.pending - recent) <= self.period;
         bucket.pending += u32::from(fits);
-        Ok(fits)
+        bucket.recent[0] += u32::from(fits);
+        Ok(fits.then_some(bucket.slice))
     }
 }
 
@@ -173,6 +205,7 @@ pub struct Attempt<'a> {
     budget: &'a FailureBudget,
     key: u64,
     begun: Duration,
+    slice: u128,
     /// What the attempt adds to the bucket, once it has finished.
     charge: Option<Duration>,
 }
@@ -197,6 +230,9 @@ impl Drop for Attempt<'_> {
         let mut buckets = self.budget.buckets.lock();
         let Some(bucket) = buckets.get_mut(&self.key) else { return };
         bucket.pending -= 1;
+        if let age @ 0..2 = bucket.slice - self.slice {
+            bucket.recent[age as usize] -= 1;
+        }
         let per_failure = if now < self.begun + EARLY_CANCEL { 1 } else { UNKNOWN_PER_FAILURE };
         let charge = self.charge.unwrap_or_else(|| self.budget.cost / per_failure);
         if !charge.is_zero() {
@@ -300,5 +336,20 @@ mod tests {
         }
         assert!(budget.buckets.lock().len() < KEYS_MAX);
         assert_eq!((exhaust(&budget, 0).await, exhaust(&budget, u64::MAX).await), (0, 3));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_attempts_leave_room_for_others_and_their_failures_become_a_debt() {
+        let clock = Arc::new(mpss_runtime::real::TokioClock::new());
+        let budget = FailureBudget::new("test", 10, PASSWORD_PERIOD, clock).expect("a limit").with_slow_attempts();
+        let begin = || budget.begin(1).now_or_never().map(|attempt| attempt.expect("not used up"));
+        let mut waiting: Vec<_> = std::iter::from_fn(begin).collect();
+        assert_eq!(waiting.len(), 10);
+        tokio::time::advance(Duration::from_millis(200)).await;
+        waiting.extend(std::iter::from_fn(begin));
+        assert_eq!(waiting.len(), 19);
+        waiting.into_iter().for_each(|attempt| attempt.finish(true));
+        tokio::time::advance(PASSWORD_PERIOD - Duration::from_secs(1)).await;
+        assert!(budget.begin(1).await.is_err());
     }
 }

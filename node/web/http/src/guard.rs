@@ -23,6 +23,7 @@ use axum::extract::{MatchedPath, Request};
 use axum::http::{HeaderMap, HeaderName, Method};
 use axum::response::{IntoResponse, Response};
 use futures::FutureExt;
+use mpss_routing::prefer::WAIT_MAX;
 use mpss_runtime::{Clock, NodeName};
 use mpss_traces::{Attribute, Span};
 use tower::{Layer, Service};
@@ -30,7 +31,7 @@ use tracing::Instrument;
 
 use crate::admission::{Admission, PausedUntil};
 use crate::in_flight::InFlight;
-use crate::prefer::{WAIT_MAX, requested_wait};
+use crate::prefer::requested_wait;
 use crate::route_metrics::RouteMetrics;
 use crate::slow_body::Lease;
 use crate::trace::{self, RequestSampler};
@@ -102,7 +103,7 @@ where
         let may_wait = !exempt && request.extensions().get::<NodeName>().is_none();
         let pause = request.extensions().get::<PausedUntil>().copied();
         if slot.is_none() && !exempt {
-            let response = Problem::new(ErrorCode::Busy).into_response();
+            let response = parts.in_flight.refusal().into_response();
             parts.metrics.record(route.as_ref().map(MatchedPath::as_str), &method, 503, Duration::ZERO);
             return Box::pin(std::future::ready(Ok(response)));
         }
@@ -149,7 +150,7 @@ where
             let was_rejected = lease.is_some_and(|lease| lease.was_rejected());
             let changes = is_write(&method);
             let response = match result {
-                _ if was_rejected => Problem::new(ErrorCode::Busy).into_response(),
+                _ if was_rejected => parts.in_flight.refusal().into_response(),
                 Some(Ok(Ok(response))) => response,
                 Some(Err(panic)) => {
                     tracing::error!(what = panic_text(panic.as_ref()), "a handler panicked");

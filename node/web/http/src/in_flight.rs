@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use mpss_core::alarms::shared::RequestCounts;
 
+use crate::{ErrorCode, Problem};
+
 /// Counter of requests in flight. Rejects requests above its limit instead of queueing them.
 #[derive(Debug, Clone)]
 pub struct InFlight {
@@ -40,6 +42,14 @@ impl InFlight {
             self.count_shed();
             None
         }
+    }
+
+    /// Returns the response for a request that gets no slot of a listener.
+    #[must_use]
+    pub fn refusal(&self) -> Problem {
+        let detail =
+            format!("{} requests are in progress, the limit of this listener's requests_in_flight_max", self.max);
+        Problem::detailed(ErrorCode::Busy, detail)
     }
 
     /// Counts a rejection because of overload.

@@ -4,30 +4,23 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
 use axum::response::Response;
+use mpss_routing::prefer;
 
 /// Name of the header.
 pub const PREFER: HeaderName = HeaderName::from_static("prefer");
 
-/// Maximum wait that `Prefer: wait=N` can request. Such a request's timeout is extended by this much.
-pub(crate) const WAIT_MAX: Duration = Duration::from_secs(60);
+fn values(headers: &HeaderMap) -> impl Iterator<Item = &str> {
+    headers.get_all(PREFER).iter().filter_map(|value| value.to_str().ok())
+}
 
 /// Returns the value of each `name=value` pair in the `Prefer` headers whose name is `expected`, ignoring case.
 pub fn preferences<'a>(headers: &'a HeaderMap, expected: &'static str) -> impl Iterator<Item = &'a str> {
-    let all = headers
-        .get_all(PREFER)
-        .iter()
-        .filter_map(|value| value.to_str().ok())
-        .flat_map(|value| value.split([',', ';']));
-    let named = all.filter_map(|preference| preference.split_once('='));
-    named
-        .filter(move |(name, _)| name.trim().eq_ignore_ascii_case(expected))
-        .map(|(_, value)| value.trim().trim_matches('"'))
+    values(headers).flat_map(move |value| prefer::preferences(value, expected))
 }
 
 /// Returns the wait requested by `Prefer: wait=N`, capped at 60 s.
 pub fn requested_wait(headers: &HeaderMap) -> Option<Duration> {
-    let seconds = preferences(headers, "wait").find_map(|value| value.parse().ok())?;
-    Some(Duration::from_secs(seconds).min(WAIT_MAX))
+    values(headers).find_map(prefer::wait)
 }
 
 /// The response header that confirms a `Prefer` preference (RFC 7240).

@@ -27,6 +27,8 @@ struct Bucket {
 
 /// Token buckets by key, such as a subscriber, an SP or an address.
 pub struct RateLimiter {
+    /// The source of the limit, as a refusal names it.
+    setting: &'static str,
     per_second: u64,
     seed: u64,
     slots: Vec<Mutex<[Bucket; SLOTS_PER_LOCK]>>,
@@ -34,13 +36,13 @@ pub struct RateLimiter {
 
 impl RateLimiter {
     /// Creates buckets that admit `per_second` requests per second; 0 disables the limit.
-    pub fn new(per_second: u32, random: &dyn Random) -> Self {
+    pub fn new(setting: &'static str, per_second: u32, random: &dyn Random) -> Self {
         let locks = if per_second == 0 { 0 } else { SLOTS / SLOTS_PER_LOCK };
         let mut seed = [0; 8];
         // A random seed keeps an attacker from choosing keys that collide.
         random.fill(&mut seed);
         let slots = (0..locks).map(|_| Mutex::new([Bucket::default(); SLOTS_PER_LOCK])).collect();
-        Self { per_second: per_second.into(), seed: u64::from_le_bytes(seed) | 1, slots }
+        Self { setting, per_second: per_second.into(), seed: u64::from_le_bytes(seed) | 1, slots }
     }
 
     /// Takes a token from the bucket of `key` at monotonic time `now`.
@@ -78,7 +80,10 @@ impl RateLimiter {
         bucket.filled_ms = now_ms;
         if bucket.tokens < TOKEN {
             let missing_ms = (TOKEN - bucket.tokens).div_ceil(self.per_second);
-            return Err(Problem::new(ErrorCode::TooManyRequests).retry_after(Duration::from_millis(missing_ms)));
+            let detail = format!("the limit is {} a second, by {}", self.per_second, self.setting);
+            return Err(
+                Problem::detailed(ErrorCode::TooManyRequests, detail).retry_after(Duration::from_millis(missing_ms))
+            );
         }
         bucket.tokens -= cost;
         Ok(())
@@ -117,11 +122,12 @@ mod tests {
 
     #[test]
     fn burst_is_admitted_then_rate_applies() {
-        let rates = RateLimiter::new(10, &FixedRandom);
+        let rates = RateLimiter::new("test", 10, &FixedRandom);
         let start = Duration::from_secs(1_000);
         assert_eq!((0..100).filter(|_| rates.admit(1, start).is_ok()).count(), 20);
         let problem = rates.admit(1, start).expect_err("empty");
         assert_eq!((problem.status(), problem.code()), (429, "too_many_requests"));
+        assert!(String::from_utf8_lossy(&problem.to_json()).contains("10 a second, by test"));
         assert!(rates.admit(2, start).is_ok(), "another subscriber is not concerned");
         let passed = (0..5_000).filter(|ms| rates.admit(1, start + Duration::from_millis(*ms)).is_ok()).count();
         assert!((49..=50).contains(&passed), "{passed}");
@@ -129,7 +135,7 @@ mod tests {
 
     #[test]
     fn stopped_or_reversed_clock_adds_no_tokens() {
-        let rates = RateLimiter::new(1, &FixedRandom);
+        let rates = RateLimiter::new("test", 1, &FixedRandom);
         let start = Duration::from_secs(10);
         assert!(rates.admit(1, start).is_ok() && rates.admit(1, start).is_ok());
         assert!(rates.admit(1, start - Duration::from_secs(5)).is_err());
@@ -137,7 +143,7 @@ mod tests {
 
     #[test]
     fn rate_zero_disables_the_limit() {
-        let rates = RateLimiter::new(0, &FixedRandom);
+        let rates = RateLimiter::new("test", 0, &FixedRandom);
         assert!((0..100_000).all(|_| rates.admit(1, Duration::ZERO).is_ok()));
     }
 }

@@ -24,7 +24,7 @@ use tower::Service;
 
 use crate::accept::{Accept, Authenticated, RemoteAddress, RemoteEnd, address_key};
 use crate::admission::PausedUntil;
-use crate::connection_limit::{ActiveRequest, ConnectionLimit, Progress, Slot};
+use crate::connection_limit::{ActiveRequest, ConnectionLimit, Holder, Progress, Slot};
 use crate::framing::FramingScanner;
 use crate::local_only::is_local;
 use crate::proxies::TrustedProxies;
@@ -45,10 +45,11 @@ const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 /// Limits and timeouts of one listener.
 #[derive(Debug, Clone)]
 pub struct ServeOptions {
-    /// Maximum number of connections. At the limit, idle connections are evicted; if none is idle, new clients wait in
-    /// the kernel's accept queue.
+    /// Maximum number of connections. At the limit, idle connections are evicted, and then those of the party that has the
+    /// most. If there are none, new clients wait in the kernel's accept queue.
     pub connections_max: usize,
-    /// Maximum number of unauthenticated connections per address that stay open longer than `header_timeout`.
+    /// Maximum number of unauthenticated connections per address that stay open longer than `header_timeout`. A party
+    /// with no more connections than this loses only idle ones to eviction.
     pub address_connections_max: usize,
     /// Timeout for receiving a request's headers.
     pub header_timeout: Duration,
@@ -117,7 +118,7 @@ pub async fn serve_on<A: Accept>(
     env: Env,
     mut shutdown: watch::Receiver<bool>,
 ) {
-    let limit = ConnectionLimit::new(options.connections_max, env.clock.clone());
+    let limit = ConnectionLimit::new(options.connections_max, options.address_connections_max, env.clock.clone());
     let options = Arc::new(options);
     loop {
         // Reserving a slot before accepting leaves excess clients in the kernel's queue, where they cost nothing.
@@ -139,7 +140,7 @@ pub async fn serve_on<A: Accept>(
                 continue;
             }
         };
-        let slot = limit.take(free);
+        let slot = limit.take(free, holder_of(&stream.1, &options));
         let connection = connection(stream, router.clone(), Arc::clone(&options), env.clone(), shutdown.clone(), slot);
         env.spawner.spawn("connection", Box::pin(connection));
     }
@@ -151,6 +152,16 @@ pub async fn serve_on<A: Accept>(
         () = limit.empty() => {}
         () = timeout => tracing::warn!("requests were still in flight when the listener closed"),
     }
+}
+
+/// Returns the party of a new connection, or `None` for a proxy, whose connections carry the requests of many clients.
+fn holder_of(other_end: &RemoteEnd, options: &ServeOptions) -> Option<Holder> {
+    if let Some(PeerIdentity::Node(node)) = &other_end.certified {
+        return Some(Holder::Province(node.province));
+    }
+    let RemoteAddress(peer) = other_end.address?;
+    let is_proxy = options.proxies.as_ref().is_some_and(|proxies| proxies.is_http_proxy(peer));
+    (!is_proxy).then(|| Holder::Address(address_key(Some(peer))))
 }
 
 /// Waits for the shutdown signal. A dropped sender counts as the signal.
@@ -216,8 +227,8 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                     Ok(response) => response.await,
                     Err(code) => Ok(Problem::new(code).into_response()),
                 };
-                if response.as_ref().is_ok_and(|response| response.extensions().get::<Authenticated>().is_some()) {
-                    active.mark_authenticated();
+                if let Some(&Authenticated(caller)) = response.as_ref().ok().and_then(|sent| sent.extensions().get()) {
+                    active.mark_authenticated(caller);
                 }
                 if let Some(pause) = response.as_ref().ok().and_then(|sent| sent.extensions().get::<PausedUntil>()) {
                     active.pause_connection(*pause);
@@ -242,7 +253,7 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     let mut previous = progress.counters();
     let mut quiet = Duration::ZERO;
     let mut period = env.clock.sleep(options.header_timeout);
-    let mut closing = false;
+    let (mut closing, mut is_evicted, mut is_excess) = (false, false, false);
     loop {
         tokio::select! {
             biased;
@@ -258,18 +269,28 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
                 connection.as_mut().graceful_shutdown();
             }
             () = progress.evicted(), if !closing => {
-                closing = true;
+                let now = progress.counters();
+                if !now.is_handling() && now.bytes_since_response > 0 {
+                    return;
+                }
+                (closing, is_evicted) = (true, true);
                 connection.as_mut().graceful_shutdown();
+                period = env.clock.sleep(options.header_timeout);
             }
             () = &mut period => {
+                let now = progress.counters();
+                // A graceful shutdown never ends if the client does not read its response.
+                if is_evicted || is_excess && !now.is_handling() {
+                    return;
+                }
                 if limited_address.is_some_and(|address| !slot.is_within_address_limit(address, options.address_connections_max)) {
+                    is_excess = true;
                     connection.as_mut().graceful_shutdown();
                 }
                 if !is_node && options.drain.as_ref().is_some_and(Drain::refuses_clients) {
                     connection.as_mut().graceful_shutdown();
                 }
-                let now = progress.counters();
-                if now.requests_started != now.requests_finished || now.requests_started != previous.requests_started {
+                if now.is_handling() || now.requests_started != previous.requests_started {
                     quiet = Duration::ZERO;
                 } else {
                     quiet += options.header_timeout;

@@ -357,3 +357,41 @@ async fn untrusted_peer_cannot_name_a_client() {
     assert_eq!(address_after(&server, PROXY_V1).await, None);
     assert_eq!(address_after(&server, b"").await.as_deref(), Some("127.0.0.1"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn caller_that_keeps_all_connections_busy_does_not_keep_others_out() {
+    let (started, mut starts) = tokio::sync::mpsc::unbounded_channel();
+    let never = get(async move || {
+        started.send(()).unwrap();
+        std::future::pending::<()>().await;
+    });
+    let router = hello().route("/in", get(async || (axum::Extension(Authenticated(7)), "in"))).route("/never", never);
+    let server = open(router, |options| (options.connections_max, options.address_connections_max) = (4, 2)).await;
+    let mut held = Vec::new();
+    for _ in 0..4 {
+        let mut stream = connect(&server).await;
+        stream.write_all(b"GET /in HTTP/1.1\r\nhost: n\r\n\r\nGET /never HTTP/1.1\r\nhost: n\r\n\r\n").await.unwrap();
+        starts.recv().await.unwrap();
+        held.push(stream);
+    }
+    let mut other = connect(&server).await;
+    other.write_all(GET).await.unwrap();
+    assert!(read_until(&mut other, "hello").await.starts_with("HTTP/1.1 200"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn client_that_does_not_read_loses_its_slot_when_the_listener_is_full() {
+    let (started, mut starts) = tokio::sync::mpsc::unbounded_channel();
+    let endless = get(async move || {
+        started.send(()).unwrap();
+        Body::from_stream(futures::stream::repeat_with(|| Ok::<_, Infallible>(vec![0_u8; 1 << 20])))
+    });
+    let change = |options: &mut ServeOptions| (options.connections_max, options.idle_timeout) = (1, 9 * TIMEOUT);
+    let server = open(hello().route("/endless", endless), change).await;
+    let mut stalled = connect(&server).await;
+    stalled.write_all(b"GET /endless HTTP/1.1\r\nhost: n\r\n\r\n").await.unwrap();
+    starts.recv().await.unwrap();
+    let mut other = connect(&server).await;
+    other.write_all(GET).await.unwrap();
+    assert!(read_until(&mut other, "hello").await.starts_with("HTTP/1.1 200"));
+}

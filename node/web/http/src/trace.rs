@@ -41,8 +41,9 @@ impl RequestSampler {
     }
 
     fn new(tracer: Tracer, per_second: u32, random: &dyn Random) -> Self {
-        let wide = || RateLimiter::new(per_second.saturating_mul(ADDRESSES), random);
-        Self { tracer, by_address: RateLimiter::new(per_second, random), in_total: wide(), by_province: wide() }
+        let limiter = |per_second| RateLimiter::new("telemetry.address_traces_per_second", per_second, random);
+        let wide = || limiter(per_second.saturating_mul(ADDRESSES));
+        Self { tracer, by_address: limiter(per_second), in_total: wide(), by_province: wide() }
     }
 
     /// Starts the span of `request` if it is to be traced. `now` is monotonic.

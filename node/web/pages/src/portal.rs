@@ -84,7 +84,11 @@ impl PortalParts {
         let settings = &context.settings;
         let timeout = Duration::from_millis(settings.http.header_timeout_ms);
         let body = BodyLimits { bytes_max: settings.portal.form_bytes_max, timeout };
-        let addresses = RateLimiter::new(settings.portal.address_requests_per_second, &*context.env.random);
+        let addresses = RateLimiter::new(
+            "portal.address_requests_per_second",
+            settings.portal.address_requests_per_second,
+            &*context.env.random,
+        );
         Self {
             context,
             api,

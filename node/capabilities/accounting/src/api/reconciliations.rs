@@ -12,7 +12,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::{ImportedFile, Run, RunStatus};
 use mpss_domain::base::ids::RunId;
 use mpss_domain::{LogTime, Money, Refusal, State as ProvinceState};
-use mpss_http::prefer::{preference_applied, requested_wait};
+use mpss_http::prefer::preference_applied;
 use mpss_http::validation::field;
 use mpss_http::{Problem, response};
 use mpss_values as values;
@@ -146,7 +146,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let missing = || Problem::refused(Refusal::RunNotFound).for_path_resource();
     let party = context.replica.read_linearizable(|state| Some(state.run(id)?.counterparty.clone())).await;
     let party = party.map_err(RequestError::from)?.ok_or_else(missing)?;
-    let wait = requested_wait(call.headers()).and_then(|wait| Some((wait, api.waits.try_acquire()?)));
+    let wait = call.begin_wait(&api);
     if let Some((wait, _)) = wait {
         // A file changes the results of the adjacent days, which are matched again after it.
         wait_for_state(context, wait, |state| state.runs_of(&party).all(|run| !state.is_to_match(run)).then_some(()))

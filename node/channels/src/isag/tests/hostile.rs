@@ -88,3 +88,17 @@ async fn failed_authentications_of_all_unknown_sps_share_one_rate_limit() {
         assert_eq!(fixture.send("AmountCharging", request).await.fault().0, code);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn guesses_at_an_sp_do_not_lock_it_out_at_its_own_address() {
+    let fixture = Fixture::open_with(|settings| settings.http.address_requests_per_second = 1).await;
+    for (is_right, code) in
+        [(true, "SVC0004"), (false, "POL0001"), (false, "POL0001"), (false, "SVC1000"), (true, "SVC0004")]
+    {
+        let header =
+            fixture.header().replace("<h:spPassword>", if is_right { "<h:spPassword>" } else { "<h:spPassword>00" });
+        let request =
+            message(Namespaces::served(Family::ParlayX), Interface::AmountCharging, "chargeAmount", &header, "");
+        assert_eq!(fixture.send("AmountCharging", request).await.fault().0, code);
+    }
+}

@@ -35,7 +35,16 @@ async fn wsdl_uses_the_host_header() {
 
 #[tokio::test(start_paused = true)]
 async fn overload_returns_a_fault_without_effect() {
-    let fixture = Fixture::open_with(|settings| settings.isag.requests_in_flight_max = 1).await;
+    Box::pin(second_charge_is_refused(1)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn sp_gets_only_a_quarter_of_the_requests_in_progress() {
+    Box::pin(second_charge_is_refused(4)).await;
+}
+
+async fn second_charge_is_refused(requests_max: usize) {
+    let fixture = Fixture::open_with(|settings| settings.isag.requests_in_flight_max = requests_max).await;
     fixture.subscriber.set_behavior(Behavior::Never);
     let code = fixture.code();
     {

@@ -125,6 +125,17 @@ async fn wrong_password_in_a_forwarded_sms_counts_against_its_province() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn province_gets_only_half_of_the_requests_in_progress() {
+    let node = TestNode::start_with(|settings| settings.http.requests_in_flight_max = 4).await;
+    let peer = TestPeer::with_node(node).await;
+    let send = async |from: u8| {
+        let sms = json!({ "received_in": from.to_string(), "from": local(1).to_string(), "text": "YE" });
+        peer.post_from(from, SMS_PATH, &sms).await.0
+    };
+    assert_eq!(futures::future::join_all([51, 51, 51, 11].map(send)).await, [200, 200, 503, 200]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn province_beyond_its_daily_changes_forwards_no_sms() {
     let peer = TestPeer::with_node(TestNode::start_with(|settings| settings.http.partner_changes_max = 1).await).await;
     let sms = |from: u8| json!({ "received_in": from.to_string(), "from": local(1).to_string(), "text": "YE" });

@@ -85,6 +85,23 @@ async fn wait_preference_is_optional_and_limited() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn subscriber_with_many_long_polls_is_answered_at_once_and_others_still_wait() {
+    let api = TestApi::open().await;
+    let product = api.product(Scope::Local).await;
+    let mut polls = Vec::new();
+    for (last, count) in [(1, 20), (2, 1)] {
+        api.account(last, 10).await;
+        let order = api.post("/v1/orders", &format!("buy-{last}"), purchase(last, &product)).await.is(201);
+        let poll = TestRequest::get(format!("/v1/orders/{}", order.text("order_id"))).header("prefer", "wait=1");
+        polls.extend(vec![poll; count]);
+    }
+    let responses = futures::future::join_all(polls.into_iter().map(|poll| api.execute(poll))).await;
+    let waited: Vec<_> =
+        responses.into_iter().map(|sent| sent.is(200).header("preference-applied").is_some()).collect();
+    assert_eq!((waited.iter().filter(|waited| **waited).count(), waited[20]), (17, true));
+}
+
+#[tokio::test(start_paused = true)]
 async fn stopped_replica_reports_that_it_is_stopped() {
     let api = TestApi::open().await;
     api.account(1, 10).await;

@@ -30,17 +30,17 @@ pub struct CallerRates {
 impl CallerRates {
     pub(crate) fn new(context: &Context) -> Self {
         let (listener, rates) =
-            (&context.settings.http, |per_second| RateLimiter::new(per_second, &*context.env.random));
+            (&context.settings.http, |setting, per_second| RateLimiter::new(setting, per_second, &*context.env.random));
         Self {
-            addresses: rates(listener.address_requests_per_second),
-            bad_signatures: rates(listener.address_requests_per_second),
-            subscribers: rates(listener.subscriber_requests_per_second),
-            channels: rates(listener.channel_requests_per_second),
-            users: rates(listener.user_requests_per_second),
-            tokens: rates(listener.token_requests_per_second),
-            provinces: rates(listener.province_requests_per_second),
-            sign_in_names: rates(SIGN_INS_PER_NAME),
-            sign_in_addresses: rates(SIGN_INS_PER_ADDRESS),
+            addresses: rates("http.address_requests_per_second", listener.address_requests_per_second),
+            bad_signatures: rates("http.address_requests_per_second", listener.address_requests_per_second),
+            subscribers: rates("http.subscriber_requests_per_second", listener.subscriber_requests_per_second),
+            channels: rates("http.channel_requests_per_second", listener.channel_requests_per_second),
+            users: rates("http.user_requests_per_second", listener.user_requests_per_second),
+            tokens: rates("http.token_requests_per_second", listener.token_requests_per_second),
+            provinces: rates("http.province_requests_per_second", listener.province_requests_per_second),
+            sign_in_names: rates("the fixed limit on sign-ins", SIGN_INS_PER_NAME),
+            sign_in_addresses: rates("the fixed limit on sign-ins", SIGN_INS_PER_ADDRESS),
             changes: FailureBudget::for_changes(
                 "http.caller_changes_max",
                 listener.caller_changes_max,

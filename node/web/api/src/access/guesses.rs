@@ -135,7 +135,8 @@ impl GuessLimits {
         };
         Self {
             addresses: per_address(1),
-            channels: budget("http.channel_failures_max", http.channel_failures_max, PASSWORD_PERIOD),
+            channels: budget("http.channel_failures_max", http.channel_failures_max, PASSWORD_PERIOD)
+                .map(FailureBudget::with_slow_attempts),
             provinces: budget("http.province_failures_max", http.province_failures_max, PASSWORD_PERIOD),
             sessions: budget("http.session_failures_max", http.session_failures_max, DAY),
             tills: budget("http.till_failures_max", http.till_failures_max, DAY),

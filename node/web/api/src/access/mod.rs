@@ -131,7 +131,10 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     let (caller, session) = check.authorize().await?;
     let is_masked = operation.is_masked_for(&caller)
         && check.parts.extensions.get::<StaffRequest>().is_none_or(|request| !request.is_unmasked);
-    let (is_staff, is_unconfirmed) = (caller.principal().is_some(), caller.unconfirmed.is_some());
+    let (staff, is_unconfirmed) = (caller.principal().map(guesses::principal_key), caller.unconfirmed.is_some());
+    // The handler verifies a partner's signature, so here only the address tells partners apart.
+    let partner =
+        (operation.permissions == [Permission::PartnerCall]).then(|| mpss_http::accept::address_key(check.address()));
     let (body, guess) = match check.presented_secret()? {
         Some(secret) => {
             // The body comes first, so that a slow sender does not hold a part of the budget.
@@ -160,8 +163,8 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
         return Ok(response);
     }
     response.headers_mut().extend(session.and_then(|token| Some((SESSION, HeaderValue::try_from(token).ok()?))));
-    if is_staff || operation.permissions == [Permission::PartnerCall] && response.status().is_success() {
-        response.extensions_mut().insert(mpss_http::accept::Authenticated);
+    if let Some(key) = staff.or_else(|| partner.filter(|_| response.status().is_success())) {
+        response.extensions_mut().insert(mpss_http::accept::Authenticated(key));
     }
     if is_masked { masking::masked(response, operation.has_free_text).await } else { Ok(response) }
 }

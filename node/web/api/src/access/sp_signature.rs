@@ -80,7 +80,10 @@ impl ApiParts {
         match self.nonces.consume(&presented.key_id, &presented.nonce, presented.created_s, now_s) {
             Ok(()) => Ok(caller),
             Err(NonceFault::Used) => Err(Fault::Replayed.into()),
-            Err(NonceFault::Full) => Err(Problem::detailed(ErrorCode::TooManyRequests, "too many signed requests")),
+            Err(NonceFault::Full) => Err(Problem::detailed(
+                ErrorCode::TooManyRequests,
+                "the node remembers too many signatures (sp.nonces_max)",
+            )),
         }
     }
 

@@ -17,7 +17,7 @@ use mpss_domain::{
     AccountId, AccountKind, AccountSelector, LogTime, Money, Msisdn, Outcome, Refusal, Reply, State as ProvinceState,
     TopUpId,
 };
-use mpss_http::prefer::{preference_applied, requested_wait};
+use mpss_http::prefer::preference_applied;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::card_cipher::CardPin;
@@ -276,7 +276,7 @@ pub(crate) async fn top_up_accepted(api: &ApiState, reply: &Reply) -> HandlerRes
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: TopUpId = call.id()?;
-    let wait = requested_wait(call.headers());
+    let (wait, _slots) = call.begin_wait(&api).unzip();
     let read = |state: &ProvinceState| TopUpSnapshot::find(state, id);
     let is_final = |found: &TopUpSnapshot| found.final_at.is_some();
     let found = now_or_final(&api, id, wait.unwrap_or_default(), read, is_final).await?;

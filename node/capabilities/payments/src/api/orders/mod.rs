@@ -20,7 +20,7 @@ use mpss_domain::cold::ColdRef;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{AccountSelector, Command, OrderId, Outcome, ProvinceId, Refusal, Reply, command};
-use mpss_http::prefer::{PREFERENCE_APPLIED, preference_applied, preferences, requested_wait};
+use mpss_http::prefer::{PREFERENCE_APPLIED, preference_applied, preferences};
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::field::{self, QUANTITY_MAX};
 use mpss_http::validation::json::Str;
@@ -250,7 +250,7 @@ pub(crate) async fn place(State(api): State<ApiState>, call: ApiRequest) -> Hand
 pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let id: OrderId = call.id()?;
-    let wait = requested_wait(call.headers());
+    let (wait, _slots) = call.begin_wait(&api).unzip();
     let (found, index) = order_now(&api, id, wait.unwrap_or_default()).await?;
     let mut body = found.now(index);
     // Only the operator's own staff may learn sign-in names.
@@ -425,8 +425,6 @@ pub(super) async fn now_or_final<F: Clone + Send>(
     if wait.is_zero() || is_final(&found) {
         return Ok(Some((found, index)));
     }
-    // `Prefer: wait` is optional, so respond immediately if too many requests are waiting.
-    let Some(_slot) = api.waits.try_acquire() else { return Ok(Some((found, index))) };
     let mut changes = replica.watch();
     let mut timeout = api.context.env.clock.sleep(wait);
     loop {

@@ -22,7 +22,7 @@ use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::support::disputes::DisputeEvent;
 use mpss_domain::{JournalRecord, OrderStatus, Refusal, SpId};
-use mpss_http::prefer::{preference_applied, requested_wait};
+use mpss_http::prefer::preference_applied;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
 use mpss_values::{Day, SpEventKind, Timestamp, Yuan};
@@ -179,7 +179,7 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let query = call.query(&["after", "limit"])?;
     let after = number("after", query.get("after"))?;
     let limit = query.limit("limit", EVENTS_DEFAULT, EVENTS_MAX)?;
-    let wait = requested_wait(call.headers());
+    let (wait, _slots) = call.begin_wait(&api).unzip();
     // The journal counts events without the numbers that a restore has skipped.
     let skipped = || api.context.replica.read(|state| state.skipped_sp_events(sp));
     let after = skipped().ordinal(after);
@@ -209,8 +209,6 @@ async fn last_event(api: &ApiParts, sp: SpId, after: u64, wait: Duration) -> u64
     if now != after || wait.is_zero() {
         return now;
     }
-    // `Prefer: wait` is optional, so respond immediately if too many requests are waiting.
-    let Some(_slot) = api.waits.try_acquire() else { return now };
     let mut changes = replica.watch();
     let mut timeout = api.context.env.clock.sleep(wait);
     loop {

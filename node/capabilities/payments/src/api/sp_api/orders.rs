@@ -10,7 +10,7 @@ use mpss_api::errors::{of_path, unexpected};
 use mpss_client::{RefundOrderRequest, RefundSummary, SpReversalRequest};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{Command, OrderId, Outcome, Refusal, Reply, command};
-use mpss_http::prefer::{preference_applied, requested_wait};
+use mpss_http::prefer::preference_applied;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
 use mpss_values as values;
@@ -57,7 +57,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let sp = call.sp()?;
     call.query(&[])?;
     let id = own_order(&api, sp, &call).await?;
-    let wait = requested_wait(call.headers());
+    let (wait, _slots) = call.begin_wait(&api).unzip();
     let read = |state: &mpss_domain::State| SpOrderSnapshot::find(state, id);
     let found = now_or_final(&api, id, wait.unwrap_or_default(), read, SpOrderSnapshot::is_final).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())?;

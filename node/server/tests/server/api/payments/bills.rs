@@ -46,6 +46,22 @@ impl TestApi {
 }
 
 #[tokio::test(start_paused = true)]
+async fn bill_is_not_queried_while_too_many_queries_await_its_sp() {
+    let node = TestNode::start_with(|settings| settings.sp.bill_queries_in_flight_max = 1).await;
+    let api = TestApi::with_node(node, |_| {});
+    api.account(1, 100).await;
+    let (product, context) = (api.bill_product().await, &api.node.context);
+    api.bill_is(due("86.50"));
+    let sp = context.replica.read(|state| state.product(product.parse().unwrap()).unwrap().terms().sp);
+    let earlier = context.bill_queries.try_take(sp, 1);
+    let pay = async || api.post("/v1/orders", "pay", bill_order(1, &product, BILL, "86.50")).await;
+    let refused = pay().await.is(503).json();
+    assert!(refused["detail"].as_str().unwrap().contains("sp.bill_queries_in_flight_max"), "{refused}");
+    drop(earlier);
+    pay().await.is(201);
+}
+
+#[tokio::test(start_paused = true)]
 async fn bill_is_shown_and_paid_exactly() {
     let api = TestApi::open().await;
     let account = api.account(1, 100).await;
