@@ -12,7 +12,7 @@
 //! request. Success is HTTP 200 and a fault is HTTP 500. This router is separate from the public API's: its requests
 //! wait for subscribers, so they have their own timeout and in-flight limit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -71,6 +71,9 @@ use wsdl::{Part, wsdl_document};
 /// Path of the SOAP interfaces.
 const PATH: &str = "/isag/services/{interface}";
 
+/// Maximum number of addresses that are remembered as those of SPs.
+const PROVEN_ADDRESSES_MAX: usize = 65_536;
+
 /// Content type of SOAP 1.1.
 const XML: HeaderValue = HeaderValue::from_static("text/xml; charset=utf-8");
 
@@ -90,9 +93,9 @@ struct IsagParts {
     sms_rates: RateLimiter,
     /// Rate limit of failed authentications, by address and known SP: all SPs behind an ISAG have its address.
     failures: RateLimiter,
-    /// The address at which each SP was last authenticated, by the key of its number. Failures there do not lock it out,
-    /// because they may be those of another SP behind the same ISAG.
-    proven_addresses: parking_lot::Mutex<BTreeMap<u64, u64>>,
+    /// The addresses at which an SP has been authenticated. Failures there lock no SP out, because they may be those of
+    /// another SP behind the same ISAG.
+    proven_addresses: parking_lot::Mutex<BTreeSet<u64>>,
     /// Rate limit of each SP for all requests.
     rates: RateLimiter,
     /// The charging requests of each SP that are in progress.
@@ -245,6 +248,13 @@ impl IsagParts {
         requested.map_or_else(|| settings.advertised(settings.listen.public), str::to_owned)
     }
 
+    fn remember_address(&self, address: u64) {
+        let mut addresses = self.proven_addresses.lock();
+        if addresses.len() < PROVEN_ADDRESSES_MAX {
+            addresses.insert(address);
+        }
+    }
+
     /// Returns the response to a message, or a fault with the namespaces to write it in.
     async fn respond(
         &self,
@@ -275,7 +285,7 @@ impl IsagParts {
             .then(|| header.sp.as_deref().filter(|number| self.login.knows(number)));
         let sender = key_of((address, claimed));
         let busy = || named(Code::NoResources.with([]));
-        if self.proven_addresses.lock().get(&key_of(claimed)) != Some(&address) {
+        if interface == Interface::SmsNotification || !self.proven_addresses.lock().contains(&address) {
             self.failures.check(sender, clock.monotonic()).map_err(|_| busy())?;
         }
         let counted = |fault: Fault| match self.failures.admit(sender, clock.monotonic()) {
@@ -291,7 +301,7 @@ impl IsagParts {
         }
         let (wall, monotonic) = (LogTime(clock.real_ms()), clock.monotonic());
         let sp = self.login.admit(&header, &message, wall, monotonic).map_err(counted)?;
-        self.proven_addresses.lock().insert(key_of(claimed), address);
+        self.remember_address(address);
         self.rates.admit(key_of(sp.sp), monotonic).map_err(|_| busy())?;
         let caller = Caller::new(CallerIdentity::Sp(sp.sp), self.login.auth_method());
         caller.record();
