@@ -7,6 +7,7 @@ each scenario on one screen; `-m full` runs it on the other two. `--screenshots 
 import contextlib
 import json
 import os
+import re
 import urllib.request
 
 import pytest
@@ -184,7 +185,13 @@ def test_new_subscriber_receives_money_pays_a_bill_and_shows_a_code(site, width,
         browser.open(handset)
         browser.fill("form", text=command + PASSWORD)
         browser.press("form button")
-        browser.one("ol li")
+        sent_code = lambda: re.search(r"(?:开户验证码|Code )(\d{6})", "\n".join(site.sms_texts(msisdn)))
+        code = until("the code arrives", TIMEOUT, sent_code)[1]
+        browser.open(handset)
+        browser.fill("form", text=f"{'YZ' if language == 'zh' else 'VERIFY'} {code} {PASSWORD}")
+        browser.press("form button")
+        is_open = lambda: re.search("已开通|account is open", "\n".join(site.sms_texts(msisdn)))
+        until("the account is open", TIMEOUT, is_open)
         site.sign_in(browser, friend)
         browser.open(f"{site.portal}/transfer")
         browser.fill("form[action='/transfer']", payee_msisdn=msisdn, amount="60")
