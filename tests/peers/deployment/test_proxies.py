@@ -154,10 +154,17 @@ def test_burst_of_600_connections_from_one_address_is_served(province, entrance)
 def test_address_with_too_many_connections_at_haproxy_is_refused_alone(province):
     greedy = client(province, "haproxy", PUBLIC, "127.0.7.1")
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+
+    def is_refused_after(count):
+        for _ in range(count):
+            with contextlib.suppress(ConnectionError):
+                stack.enter_context(socket.create_connection((province.entrances["haproxy"], PUBLIC), TIMEOUT, greedy.source))
+        return not greedy.is_ready()
+
     with contextlib.ExitStack() as stack:
-        for _ in range(1_024):
-            stack.enter_context(socket.create_connection((province.entrances["haproxy"], PUBLIC), TIMEOUT, greedy.source))
-        until("its next connection is refused", TIMEOUT, lambda: not greedy.is_ready())
+        assert not is_refused_after(512)
+        # A node may close some of them, so more are opened until the limit is reached.
+        assert any(is_refused_after(256) for _ in range(8))
         assert client(province, "haproxy", PUBLIC, "127.0.7.2").is_ready()
 
 
