@@ -411,7 +411,9 @@ async fn read_body(
         return Err(too_large());
     }
     let expected_bytes = u32::try_from(response.content_length().unwrap_or(REPLY_BYTES_MAX as u64)).unwrap_or(u32::MAX);
-    let (mut body, mut bytes, mut reserved) = (BytesMut::new(), 0, None);
+    let mut body = BytesMut::new();
+    let mut bytes = 0;
+    let mut reserved = None;
     while let Some(chunk) = response.chunk().await.map_err(|error| error.to_string())? {
         bytes += chunk.len();
         if bytes > REPLY_BYTES_MAX {

@@ -312,8 +312,11 @@ async fn response_of_maximum_size_is_read() {
 async fn unfinished_large_responses_hold_up_only_other_large_ones() {
     let head = format!("HTTP/1.1 200 OK\r\ncontent-length: {REPLY_BYTES_MAX}\r\n\r\n");
     let stalling = Node::start(Behaviour::Responds(head + &"x".repeat(100_000))).await;
-    let (large, small) = (Node::start(ok_with(&"x".repeat(REPLY_BYTES_MAX))).await, Node::start(ok_with("ok")).await);
-    let (link, call, urls) = (mpss_routing::http::sockets(), call(), [stalling.url(), large.url(), small.url()]);
+    let large = Node::start(ok_with(&"x".repeat(REPLY_BYTES_MAX))).await;
+    let small = Node::start(ok_with("ok")).await;
+    let link = mpss_routing::http::sockets();
+    let call = call();
+    let urls = [stalling.url(), large.url(), small.url()];
     let stalled = futures::future::join_all((0..5).map(|_| link.send(&urls[0], &call, 9 * DEADLINE)));
     let others = async {
         while link.send(&urls[1], &call, DEADLINE / 10).await.is_ok() {}

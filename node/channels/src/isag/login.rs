@@ -287,7 +287,8 @@ mod tests {
 
     #[test]
     fn replayed_message_is_rejected() {
-        let (login, now) = (login(6), at("2026-07-22T10:10:15+08:00"));
+        let login = login(6);
+        let now = at("2026-07-22T10:10:15+08:00");
         let first = header(NUMBER, PASSWORD, STAMP);
         assert_eq!(admit_result(&login, &first, b"message", now), NUMBER);
         assert_eq!(admit_result(&login, &first, b"message", now), "replay_refused");

@@ -284,7 +284,8 @@ impl FromRequest<PeerState> for Message {
             }
             None => Caller::new(CallerIdentity::Province(None), AuthMethod::Unauthenticated),
         };
-        let (mut signature, mut slot) = (None, None);
+        let mut signature = None;
+        let mut slot = None;
         if let Some(province) = caller.province() {
             peer.rates.admit(!u64::from(province.code()), peer.context.env.clock.monotonic())?;
             let max = peer.context.settings.http.requests_in_flight_max.div_ceil(2);

@@ -253,7 +253,9 @@ async fn connection<S: AsyncRead + AsyncWrite + Send + Unpin + 'static>(
     let mut previous = progress.counters();
     let mut quiet = Duration::ZERO;
     let mut period = env.clock.sleep(options.header_timeout);
-    let (mut closing, mut is_evicted, mut is_excess) = (false, false, false);
+    let mut closing = false;
+    let mut is_evicted = false;
+    let mut is_excess = false;
     loop {
         tokio::select! {
             biased;

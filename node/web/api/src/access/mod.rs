@@ -131,7 +131,8 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     let (caller, session) = check.authorize().await?;
     let is_masked = operation.is_masked_for(&caller)
         && check.parts.extensions.get::<StaffRequest>().is_none_or(|request| !request.is_unmasked);
-    let (staff, is_unconfirmed) = (caller.principal().map(guesses::principal_key), caller.unconfirmed.is_some());
+    let staff = caller.principal().map(guesses::principal_key);
+    let is_unconfirmed = caller.unconfirmed.is_some();
     // The handler verifies a partner's signature, so here only the address tells partners apart.
     let partner =
         (operation.permissions == [Permission::PartnerCall]).then(|| mpss_http::accept::address_key(check.address()));

@@ -50,7 +50,8 @@ async fn bill_is_not_queried_while_too_many_queries_await_its_sp() {
     let node = TestNode::start_with(|settings| settings.sp.bill_queries_in_flight_max = 1).await;
     let api = TestApi::with_node(node, |_| {});
     api.account(1, 100).await;
-    let (product, context) = (api.bill_product().await, &api.node.context);
+    let product = api.bill_product().await;
+    let context = &api.node.context;
     api.bill_is(due("86.50"));
     let sp = context.replica.read(|state| state.product(product.parse().unwrap()).unwrap().terms().sp);
     let earlier = context.bill_queries.try_take(sp, 1);
