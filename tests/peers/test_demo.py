@@ -22,6 +22,7 @@ ROLES = {
     "finance": ("/finance/differences", "88.00"),
     "checker": ("/operator/approvals", "羊城地铁"),
     "agent": ("/service/disputes", "电影票"),
+    "supervisor": ("/service/disputes", "电影票"),
     "second-line": ("/service/work-orders", "景区当天临时闭园"),
     "reviewer": ("/review", "广州塔观光票"),
     "compliance": ("/compliance/cases", "2850.00 yuan to one payee"),

@@ -133,8 +133,6 @@ quotas! {
         "The yuan that an agent pays out in cash in a day.";
     OutsideApprovals outside_approvals_daily = 2_000 Day "每日提交复核的事项数"
         "The approval requests in a day by the users of an SP, a company or another province.";
-    ProvinceRefunds province_refund_yuan_daily = 50_000 Day "外省客服每日发起退款的总额（元）"
-        "The yuan that the staff of another province or of the platform ask to refund here in a day.";
     ProvinceCredits province_credits_daily = 200_000 Day "外省每日转入的笔数"
         "The transfers and prizes from another province in a day. Further ones wait there.";
     BankBindings bank_bindings_daily = 100_000 Day "银行每日绑卡和换卡的次数"

@@ -432,6 +432,9 @@ refusals! {
     AgentLimitExceeded = 11016 "agent_limit_exceeded" retry "超过代理点当日现金充值限额" "The agent's daily cash limit would be exceeded.";
     /// The province's audit log does not extend the one that the witness has recorded.
     AuditLogDiverged = 11017 "audit_log_diverged" never "审计日志与已见证的记录不一致" "The audit log does not extend the one witnessed here.";
+    /// The maker and the checker are delegates of the same province.
+    CheckerInMakersProvince = 11018 "checker_in_makers_province" never "跨省事项不能由发起方人员复核，请由订单所在省复核"
+        "The maker's colleagues cannot approve a request in another province. Ask a checker of the order's province.";
 
     /// No agreement with the counterparty or its class applies on that day.
     NoAgreement = 11101 "no_agreement" never "未签订对账协议"

@@ -6,7 +6,7 @@ use crate::accounting::balancing::adjust;
 use crate::accounting::settlement::{automatic, settle};
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::encoding;
-use crate::base::ids::{ApprovalId, EffectId};
+use crate::base::ids::{ApprovalId, EffectId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::DAY_MS;
@@ -14,10 +14,10 @@ use crate::cold::{Pin, pins};
 use crate::fulfilment::lottery::awards::request as awards;
 use crate::machine::command::{Command, DecideApproval};
 use crate::orders::{held_refund, refund};
-use crate::quotas::{Owner, Quota, usage};
+use crate::quotas::{Owner, Quota};
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
-    Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, Delegate, Name, Permission, Principal, Role,
+    Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, Name, Permission, Principal, Role,
     UncheckedKind, delegation, requests, thresholds, tokens,
 };
 use crate::state::State;
@@ -64,6 +64,8 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
     }
     let corporate = principal.as_ref().and_then(|principal| principal.corporate);
     case.needs_checker |= case.permission.needs_approval_unless_administrator() && corporate.is_none();
+    // Another province can invent users, so a threshold for each user would not limit it.
+    case.needs_checker |= case.granted.is_some() && matches!(actor, Actor::Delegate(_));
     let caller = principal.as_ref().map_or_else(|| actor.to_string(), Principal::to_string);
     let record = audit_record(&case, caller, case.reason.as_deref().unwrap_or(reason));
     let result = check_maker(state, principal, &case).and_then(|maker| {
@@ -86,23 +88,21 @@ pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &C
     record::record(state, record, result)
 }
 
-/// Runs a command within the quota that bounds the harm of one party, if it has one.
+/// Runs a command within the quota that bounds the harm of one employee, if it has one.
 fn within_quota(
     state: &mut State,
     maker: Name,
     case: &Case,
     run: impl FnOnce(&mut State) -> Result<Outcome, Refusal>,
 ) -> Result<Outcome, Refusal> {
-    let yuan = usage::whole_yuan(case.granted.map_or(case.returned, |granted| granted.amount.max(case.returned)));
-    let (quota, owner, amount) = match outside_employer(state) {
-        // Another province can invent makers and checkers.
-        Some(province @ Owner::Province(_)) if yuan > 0 => (Quota::ProvinceRefunds, province, yuan),
-        None if SUSPENSIONS.contains(&case.permission) => (Quota::UserSuspensions, Owner::Named(maker), 1),
-        None if STOPS.contains(&case.permission) => (Quota::UserStops, Owner::Named(maker), 1),
+    let quota = match outside_employer(state) {
+        None if SUSPENSIONS.contains(&case.permission) => Quota::UserSuspensions,
+        None if STOPS.contains(&case.permission) => Quota::UserStops,
         _ => return run(state),
     };
-    quota.check(state, owner, amount)?;
-    run(state).inspect(|_| quota.count(state, owner, amount))
+    let owner = Owner::Named(maker);
+    quota.check(state, owner, 1)?;
+    run(state).inspect(|_| quota.count(state, owner, 1))
 }
 
 /// Returns the SP, company or other province whose user has sent the current command.
@@ -163,7 +163,7 @@ fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Res
     // Another province chooses the names of its delegates, so their requests are added up by province.
     let province = state.entry.delegating_province();
     let is_recent = |row: &&ApprovalRequest| {
-        let is_of_province = matches!(row.by, Some(Actor::Delegate(by)) if Some(by.province) == province);
+        let is_of_province = province.is_some() && row.delegating_province() == province;
         (row.maker == maker || is_of_province)
             && matches!(row.pending, ApprovalSubject::Command(_))
             && state.now.ms_since(row.at) < DAY_MS
@@ -334,6 +334,11 @@ impl ApprovalRequest {
         })
     }
 
+    /// Returns the maker's province if the maker is a delegate.
+    const fn delegating_province(&self) -> Option<ProvinceId> {
+        if let Some(Actor::Delegate(maker)) = &self.by { Some(maker.province) } else { None }
+    }
+
     /// Returns the command that runs on approval, or `None` if the request is for a pending row.
     #[must_use]
     pub fn command(&self) -> Option<Command> {
@@ -363,8 +368,9 @@ impl State {
                 check_not_maker(Some(checker.name), automatic::uploaders(self, *id))?;
             }
         }
-        let needs_second_line =
-            Permission::from_name(&row.permission).is_some_and(Permission::needs_second_line_checker);
+        // A delegate who makes such a request is the second line, and needs a checker of another province.
+        let needs_second_line = row.delegating_province().is_none()
+            && Permission::from_name(&row.permission).is_some_and(Permission::needs_second_line_checker);
         let is_approver = checker.has_any(&row.approvers) && (!needs_second_line || self.is_second_line(checker));
         if !(checker.may_initiate(Permission::ApprovalDecide)
             && (checker.name == row.maker || is_approver)
@@ -388,6 +394,10 @@ impl State {
         }
         if !approves {
             return Ok(());
+        }
+        // Another province can invent both users.
+        if checker.delegating_province().is_some_and(|province| row.delegating_province() == Some(province)) {
+            return Err(Refusal::CheckerInMakersProvince);
         }
         let case = row.case(self);
         // A request that does not expire may outlive its maker's token. Revocation and loss of a role still count.
@@ -423,7 +433,7 @@ impl State {
 /// Returns `true` if the maker and `checker` are users of two provinces with the same phone number, and therefore
 /// one person.
 fn has_makers_phone(state: &State, row: &ApprovalRequest, checker: &Principal) -> bool {
-    let is_across_provinces = Delegate::province_of(&row.maker.to_string()) != checker.delegating_province();
+    let is_across_provinces = row.delegating_province() != checker.delegating_province();
     let maker = row.by.and_then(|actor| state.principal_of(actor, row.at));
     is_across_provinces && checker.msisdn.is_some() && maker.is_some_and(|maker| maker.msisdn == checker.msisdn)
 }

@@ -91,7 +91,7 @@ impl Permission {
         self.is_delegable() || self.needs_second_line_checker() || matches!(self, Self::LossLift)
     }
 
-    /// Returns `true` if only the province's second line may decide approval requests with this permission.
+    /// Returns `true` if only the province's second line may decide a local user's request with this permission.
     #[must_use]
     pub const fn needs_second_line_checker(self) -> bool {
         matches!(self, Self::PasswordReset | Self::PasswordUnlock | Self::IdDocumentRecord | Self::DisputeDecide)

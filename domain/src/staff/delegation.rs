@@ -45,7 +45,6 @@ pub(super) fn remember(state: &mut State, delegate: &Delegate) {
         let replaced = oldest.filter(|_| known().count() >= KNOWN_MAX);
         if let Some(replaced) = replaced {
             state.staff.delegates.remove(&replaced);
-            state.staff.unchecked.remove(&replaced);
         }
     }
     let row = KnownDelegate { province, number: delegate.shown_number(), used_at: state.now };

@@ -33,15 +33,13 @@ fn item(name: impl Into<String>, zh: impl Into<String>, en: impl Into<String>) -
 fn of_staff(state: &State, now: LogTime) -> Vec<GoLiveItem> {
     let operators: &[Role] =
         if state.province().is_national() { &[Role::National, Role::Operator] } else { &[Role::Operator] };
-    let mut needed: Vec<(&[Role], &str, &str)> = vec![
+    let needed: [(&[Role], &str, &str); 5] = [
         (&[Role::Security], "新增用户", "a new user"),
         (operators, "号段表、携号转网文件或节点变更", "a number plan, a port file or a change of nodes"),
         (&[Role::Finance], "结算或调账", "a settlement or an adjustment"),
         (&[Role::Compliance], "黑名单条目", "a blocklist entry"),
+        (&[Role::Service2], "退款或争议裁定", "a refund or a dispute's decision"),
     ];
-    if state.second_line() == state.province() {
-        needed.push((&[Role::Service2], "重置密码或争议裁决", "a password reset or a dispute's decision"));
-    }
     let users: Vec<_> =
         state.staff_users().filter_map(|(name, _)| state.principal_of(Actor::User(*name), now)).collect();
     let check = |(roles, zh, en): (&[Role], &str, &str)| {

@@ -176,8 +176,8 @@ impl Case {
             // The buyer has a refund already, so the company repays the SP if less is awarded.
             _ => *self.desk.random.pick(&[0, claim / 4, claim]),
         };
-        let [first, second] = SUPERVISORS.map(|user| Caller::Staff(user, ProvinceId::NATIONAL));
-        let (maker, checker) = if is_appeal { (second, first) } else { (first, second) };
+        let maker = Caller::Staff(SUPERVISORS[usize::from(is_appeal)], ProvinceId::NATIONAL);
+        let checker = Caller::Staff(SUPERVISORS[usize::from(!is_appeal)], self.plan.product.province);
         let body =
             DisputeDecisionRequest { version: row.version(), amount: yuan(fen).into(), text: self.desk.new_text() };
         let id = row.id.to_string();
@@ -191,12 +191,13 @@ impl Case {
 
     async fn request_rival_refund(&self, work_order: &str) -> Option<()> {
         let (desk, home) = (&self.desk, self.buyer.home);
+        let checker = Caller::Staff(SUPERVISORS[0], self.plan.product.province);
         let (order, amount) = (self.order.to_string(), self.draw_amount(self.paid_fen));
         match self.plan.rival {
             Rival::None => {}
             Rival::StaffRefund => {
                 let request = endpoints::refund_order(&order, &amount, "goodwill").header(WORK_ORDER, work_order);
-                desk.send_approved(Caller::Staff(AGENT, home), Caller::Staff(SUPERVISORS[0], home), &request).await?;
+                desk.send_approved(Caller::Staff(AGENT, home), checker, &request).await?;
                 desk.cover("staff refund during a dispute");
             }
             Rival::SpRefund => {

@@ -30,7 +30,7 @@ pub(super) struct DemoRole {
 }
 
 /// All roles, in the order in which they are shown.
-pub(super) const ROLES: [DemoRole; 18] = [
+pub(super) const ROLES: [DemoRole; 19] = [
     DemoRole {
         key: "operator",
         province: 44,
@@ -79,6 +79,13 @@ pub(super) const ROLES: [DemoRole; 18] = [
         identity: Identity::Staff("su", Role::Service1),
         name: ["一线客服", "Agent"],
         purpose: ["广东：查询用户、处理工单、挂失", "Guangdong's subscribers and work orders"],
+    },
+    DemoRole {
+        key: "supervisor",
+        province: 44,
+        identity: Identity::Staff("tang", Role::Service2),
+        name: ["客服复核", "Service checker"],
+        purpose: ["广东：复核退款和争议裁定", "Approves Guangdong's refunds and dispute decisions"],
     },
     DemoRole {
         key: "second-line",

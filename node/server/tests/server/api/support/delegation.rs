@@ -92,7 +92,7 @@ async fn delegate_reaches_only_the_records_and_commands_in_scope() {
     api.execute(delegated("51", &script, TestRequest::get(&visitors))).await.is(200);
     api.execute(delegated("51", &script, refund(&visitors, "k"))).await.problem(403, "not_permitted");
 
-    // The platform reads every subscriber, but one of its users moves no money.
+    // The platform reads every subscriber, but moves no money alone.
     api.execute(delegated("00", &mei, TestRequest::get(&subscriber))).await.is(200);
     api.execute(delegated("00", &mei, refund(&own, "k"))).await.problem(403, "not_permitted");
     let pending = api.execute(delegated("00", &lan, refund(&own, "k"))).await.is(202);
@@ -103,9 +103,10 @@ async fn delegate_reaches_only_the_records_and_commands_in_scope() {
     api.execute(delegated("51", &tao, TestRequest::get(approval))).await.problem(404, "approval_not_found");
     api.execute(delegated("51", &tao, approve(approval, "a"))).await.problem(403, "not_permitted");
     assert_eq!(api.execute(delegated("00", &tao, list())).await.is(200).json()[0]["maker"], "lan@00");
-    api.execute(delegated("00", &tao, approve(approval, "a"))).await.is(200);
+    api.execute(delegated("00", &tao, approve(approval, "a"))).await.problem(422, "checker_in_makers_province");
+    api.execute(approve(approval, "a").token("dev-supervisor")).await.is(200);
     assert_eq!(api.execute(delegated("00", &lan, refund(&own, "k"))).await.is(201).json()["amount"], "0.10");
-    assert_eq!(audit_records(&api, "lan@00").await.last().unwrap()["checker"], "tao@00");
+    assert_eq!(audit_records(&api, "lan@00").await.last().unwrap()["checker"], "chen");
     assert_eq!(audit_records(&api, "tao@00").await[0]["action"], "approval.read");
 
     let disconnect = SetProvinceConnected { province: sichuan(), connected: false, reason: "fraud".to_owned() };
