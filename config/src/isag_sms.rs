@@ -4,7 +4,7 @@ use serde::Deserialize;
 use zeroize::{Zeroize, Zeroizing};
 
 use crate::check::{CheckedValues, number};
-use crate::isag::NUMBER_DIGITS;
+use crate::isag::{ISAG_SECRET_CHARS_MIN, NUMBER_DIGITS};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
@@ -91,8 +91,9 @@ pub(crate) fn check(checked: &mut CheckedValues) {
     if checked.text("isag_sms.sp_number").is_some_and(|text| !is_number(text)) {
         checked.add("isag_sms.sp_number", format!("must be {NUMBER_DIGITS} digits, with {URL}"));
     }
-    if checked.text("isag_sms.secret").is_some_and(str::is_empty) {
-        checked.add_secret("isag_sms.secret", format!("needed with {URL}"));
+    if checked.text("isag_sms.secret").is_some_and(|text| text.chars().count() < ISAG_SECRET_CHARS_MIN) {
+        let expected = format!("must have at least {ISAG_SECRET_CHARS_MIN} random characters, with {URL}");
+        checked.add_secret("isag_sms.secret", expected);
     }
     if !is_set(checked, "isag_sms.notify_url") {
         checked.add("isag_sms.notify_url", format!("needed with {URL}"));

@@ -164,20 +164,22 @@ fn isag_sms_requires_credentials_and_excludes_other_transports() {
         bare,
         [
             "isag_sms.notify_url = \"\" (default): needed with isag_sms.url",
-            "isag_sms.secret (default): needed with isag_sms.url",
+            "isag_sms.secret (default): must have at least 22 random characters, with isag_sms.url",
             "isag_sms.sp_number = \"\" (default): must be 8 digits, with isag_sms.url",
         ]
     );
     let notify = "notify_url = \"https://10.44.0.1:8080/isag/services/SmsNotification\"";
     let whole = section(&format!("{url}\n{notify}\nsp_number = \"35100144\""));
-    let secret = ("MPSS__ISAG_SMS__SECRET".to_owned(), "isag-secret".to_owned());
+    let short = message(&whole, &[("MPSS__ISAG_SMS__SECRET", "isag-secret-012345678")]);
+    assert!(short.len() == 1 && short[0].contains("at least 22") && !short[0].contains("isag-secret"), "{short:?}");
+    let secret = ("MPSS__ISAG_SMS__SECRET".to_owned(), "isag-secret-0123456789".to_owned());
     let settings = Settings::parse(&format!("{VALID}{whole}"), "file x.toml", [secret]).unwrap();
-    assert_eq!(settings.isag_sms.secret().as_str(), "isag-secret");
-    assert!(settings.has_sms_receipts() && !format!("{settings:?}").contains("isag-secret"));
+    assert_eq!(settings.isag_sms.secret().as_str(), "isag-secret-0123456789");
+    assert!(settings.has_sms_receipts() && !format!("{settings:?}").contains("isag-secret-0123456789"));
     for other in
         ["[outbox]\nsms_url = \"https://10.0.0.61:9/\"", "[smpp]\naddress = \"tls://10.0.0.60:1\"\nsystem_id = \"m\""]
     {
-        let both = message(&format!("{whole}{other}\n"), &[("MPSS__ISAG_SMS__SECRET", "s")]);
+        let both = message(&format!("{whole}{other}\n"), &[("MPSS__ISAG_SMS__SECRET", "isag-secret-0123456789")]);
         assert!(both.len() == 1 && both[0].contains("only one SMS transport"), "{both:?}");
     }
 }

@@ -20,7 +20,9 @@ from support.checks import TIMEOUT, CheckFailed, expect, fen, until, yuan
 from support.cluster import MEMBERS, Cluster
 
 NUMBER, OTHER_NUMBER = "35100123", "35100124"
-SECRET = "peer-secret"
+SECRET = "peer-secret-0123456789"
+OTHER_SECRET = "other-secret-0123456789"
+NEXT_SECRET = "next-secret-0123456789"
 PASSWORD = "482913"
 PRICE = 200
 SP = "isag-sp"
@@ -215,7 +217,7 @@ def shop(province, settings, endpoint):
     """Admits two SPs, publishes a product, and restarts the nodes with the SPs' ISAG numbers."""
     url = f"http://{province.sp}/sps/{SP}/webhooks"
     sp_id, other = (province.request_ok("POST", "/v1/sps", {"name": name, "webhook_url": url})["sp_id"] for name in (SP, "other"))
-    for sp, secret in ((sp_id, SECRET), (other, "other-secret")):
+    for sp, secret in ((sp_id, SECRET), (other, OTHER_SECRET)):
         key = {"key_id": "isag-1", "algorithm": "isag-md5", "secret": secret}
         province.request_ok("POST", f"/v1/sps/{sp}/keys", key)
     products = {}
@@ -406,7 +408,7 @@ def test_unauthenticated_stale_or_replayed_request_is_refused(shop):
     expect("the response", response, None)
     expect("a replay", sp.fault("chargeAmount", header, **parts), "POL0001 replay_refused")
     expect("a legitimate retry", sp.request("chargeAmount", **parts), None)
-    theirs = sp.header(number=OTHER_NUMBER, secret="other-secret")
+    theirs = sp.header(number=OTHER_NUMBER, secret=OTHER_SECRET)
     result = sp.fault("chargeAmount", theirs, **parts)
     expect("a product of another SP", result, "SVC0002 charge.code")
     expect("the balance", buyer.balance(), 5_000 - PRICE)
@@ -443,7 +445,7 @@ def test_sms_is_sent_once_and_invalid_ones_are_refused(shop):
             ("too long", {"message": "长" * 301}, "SVC0280 300"),
         ]:
             expect(what, sp.fault("sendSms", **(parts | change)), expected)
-        theirs = sp.header(number=OTHER_NUMBER, secret="other-secret")
+        theirs = sp.header(number=OTHER_NUMBER, secret=OTHER_SECRET)
         result = sp.fault("getSmsDeliveryStatus", theirs, requestIdentifier=first)
         expect("a query by another SP", result, "SVC0002 requestIdentifier")
         expect("the final number of SMS", len(arrived()), 1)
@@ -550,12 +552,12 @@ def test_secret_is_rotated_without_restart(shop):
     def fault_for(secret):
         return sp.fault("chargeAmount", sp.header(number=OTHER_NUMBER, secret=secret), **theirs)
 
-    expect("only the first secret is valid", (fault_for("other-secret"), fault_for("next-secret")), (authenticated, unknown))
-    key = {"key_id": "isag-2", "algorithm": "isag-md5", "secret": "next-secret"}
+    expect("only the first secret is valid", (fault_for(OTHER_SECRET), fault_for(NEXT_SECRET)), (authenticated, unknown))
+    key = {"key_id": "isag-2", "algorithm": "isag-md5", "secret": NEXT_SECRET}
     shop.province.request_ok("POST", f"/v1/sps/{shop.other}/keys", key)
-    until("both secrets are valid", TIMEOUT, lambda: (fault_for("other-secret"), fault_for("next-secret")) == (authenticated, authenticated))
+    until("both secrets are valid", TIMEOUT, lambda: (fault_for(OTHER_SECRET), fault_for(NEXT_SECRET)) == (authenticated, authenticated))
     shop.province.request_ok("POST", f"/v1/sps/{shop.other}/keys/revoke", {"key_id": "isag-1"})
-    until("the first secret is revoked", TIMEOUT, lambda: (fault_for("other-secret"), fault_for("next-secret")) == (unknown, authenticated))
+    until("the first secret is revoked", TIMEOUT, lambda: (fault_for(OTHER_SECRET), fault_for(NEXT_SECRET)) == (unknown, authenticated))
 
 
 def test_processes_exit_cleanly_on_sigterm(province):

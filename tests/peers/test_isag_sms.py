@@ -11,7 +11,7 @@ from support.checks import CheckFailed, expect
 from support.sms_day import SOURCE, SmsGateway, SmsCluster, Subscriber, expect_handsets, create_products, run_day, drain
 
 SUBSCRIBERS = 63
-NUMBER, SECRET = "35100144", "between-us"
+NUMBER, SECRET = "35100144", "between-us-0123456789ab"
 # Probability of each fault. A response can be lost before or after the ISAG has accepted the SMS.
 FAULTS = {"lostBefore": 0.1, "lostAfter": 0.1, "busy": 0.03, "repeated": 0.15, "off": 0.4, "silent": 0.05}
 NO_FAULTS = {"lostBefore": 0, "lostAfter": 0, "busy": 0}

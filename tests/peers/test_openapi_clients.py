@@ -145,7 +145,7 @@ def test_typescript_client_buys_and_refunds(shop):
 class Merchant:
     """An SP in a province with production settings, whose user reads its orders with the generated client."""
 
-    ISAG_NUMBER, ISAG_SECRET = "35100123", "0123456789abcdef"
+    ISAG_NUMBER, ISAG_SECRET = "35100123", "0123456789abcdef" * 2
 
     def __init__(self, mpss, stack, part):
         self.smsc, self.show, self.seen, self.is_delivering = simulate(mpss, stack, "sms"), part("api.orders.get_order"), [], True

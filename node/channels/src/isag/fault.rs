@@ -8,6 +8,11 @@ use mpss_domain::Refusal;
 use mpss_gateways::parlay_x::names::Namespaces;
 use mpss_gateways::soap::{SoapError, fault_of};
 
+/// The reason of the policy fault for an unknown SP or a wrong password.
+pub(crate) const SP_NOT_AUTHENTICATED: &str = "sp_not_authenticated";
+/// The reason of the policy fault for a notification with a wrong number or password.
+pub(crate) const ISAG_NOT_AUTHENTICATED: &str = "isag_not_authenticated";
+
 /// A SOAP fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Fault {
@@ -88,6 +93,11 @@ impl Code {
 }
 
 impl Fault {
+    /// Returns `true` if the fault refuses a number or a password.
+    pub(crate) fn is_wrong_credential(&self) -> bool {
+        [SP_NOT_AUTHENTICATED, ISAG_NOT_AUTHENTICATED].into_iter().any(|reason| *self == Code::Policy.with([reason]))
+    }
+
     /// Creates the fault for an invalid message part.
     pub(crate) fn input(part: &str) -> Self {
         Code::Input.with([part])

@@ -21,7 +21,7 @@ use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
 
-use super::fault::{Code, Fault};
+use super::fault::{Code, Fault, SP_NOT_AUTHENTICATED};
 use super::header::RequestHeader;
 
 /// Secret that is hashed for an unknown SP, so that timing does not reveal which SPs exist.
@@ -71,7 +71,7 @@ impl Login {
         wall: LogTime,
         monotonic: Duration,
     ) -> Result<IsagSp, Fault> {
-        let unauthenticated = || Code::Policy.with(["sp_not_authenticated"]);
+        let unauthenticated = || Code::Policy.with([SP_NOT_AUTHENTICATED]);
         let number = header.sp.as_deref().ok_or_else(unauthenticated)?;
         let known = self.sps.numbered(number);
         let Some(check) = &self.check else { return known.ok_or_else(unauthenticated) };

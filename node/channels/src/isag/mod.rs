@@ -93,8 +93,8 @@ struct IsagParts {
     sms_rates: RateLimiter,
     /// Rate limit of failed authentications, by address and known SP: all SPs behind an ISAG have its address.
     failures: RateLimiter,
-    /// The addresses at which an SP has been authenticated. Failures there lock no SP out, because they may be those of
-    /// another SP behind the same ISAG.
+    /// The addresses at which a caller has been authenticated. Failures there lock no caller out, because they may be
+    /// those of another SP behind the same ISAG. The minimum length of the secrets defeats guessing there.
     proven_addresses: parking_lot::Mutex<BTreeSet<u64>>,
     /// Rate limit of each SP for all requests.
     rates: RateLimiter,
@@ -285,15 +285,18 @@ impl IsagParts {
             .then(|| header.sp.as_deref().filter(|number| self.login.knows(number)));
         let sender = key_of((address, claimed));
         let busy = || named(Code::NoResources.with([]));
-        if interface == Interface::SmsNotification || !self.proven_addresses.lock().contains(&address) {
+        if !self.proven_addresses.lock().contains(&address) {
             self.failures.check(sender, clock.monotonic()).map_err(|_| busy())?;
         }
-        let counted = |fault: Fault| match self.failures.admit(sender, clock.monotonic()) {
-            Ok(()) => named(fault),
-            Err(_) => busy(),
+        let counted = |fault: Fault| {
+            if fault.is_wrong_credential() {
+                self.context.alarms.count_failed_attempt(address);
+            }
+            self.failures.admit(sender, clock.monotonic()).map_or_else(|_| busy(), |()| named(fault))
         };
         if interface == Interface::SmsNotification {
             let caller = self.authenticate_isag(&header).map_err(counted)?;
+            self.remember_address(address);
             caller.record();
             let notification = Notification::read(&envelope.body).map_err(named)?;
             self.handle_notification(caller, &header, &notification).await.map_err(named)?;

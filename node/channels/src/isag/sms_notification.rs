@@ -25,7 +25,7 @@ use mpss_gateways::soap::Element;
 use subtle::ConstantTimeEq;
 
 use super::IsagParts;
-use super::fault::{Code, Fault};
+use super::fault::{Code, Fault, ISAG_NOT_AUTHENTICATED};
 use super::header::RequestHeader;
 use super::send_sms::{digest, once};
 
@@ -123,7 +123,7 @@ impl IsagParts {
         if !settings.isag.checks_headers() {
             return Ok(Caller::new(CallerIdentity::Isag, AuthMethod::Unauthenticated));
         }
-        let unauthenticated = || Code::Policy.with(["isag_not_authenticated"]);
+        let unauthenticated = || Code::Policy.with([ISAG_NOT_AUTHENTICATED]);
         let (Some(notified_sp), Some(password)) = (&header.notified_sp, &header.notification_password) else {
             return Err(unauthenticated());
         };

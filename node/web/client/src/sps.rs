@@ -42,7 +42,7 @@ pub struct SetKeyRequest<'a> {
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb")]
     pub public_key: Option<Str<'a>>,
-    /// For `hmac-sha256`, 16 to 64 bytes in hex. For `isag-md5`, 8 to 64 characters. Never returned.
+    /// For `hmac-sha256`, 16 to 64 bytes in hex. For `isag-md5`, 22 to 64 random characters. Never returned.
     #[serde(default, borrow, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = Password)]
     pub secret: Option<Secret<'a>>,

@@ -38,7 +38,7 @@ const TIMING: Timing = Timing { step_timeout: Duration::from_secs(180), poll_int
 const SETTLE_POLLS_MAX: u32 = 50;
 const SETTLE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Secret of every SP behind the ISAG.
-const ISAG_SECRET: &str = "simulated-secret";
+const ISAG_SECRET: &str = "simulated-secret-0123456789";
 
 /// The property that a failed step violates.
 pub(crate) const STEPS_PROPERTY: &str = "steps are as expected";

@@ -102,3 +102,24 @@ async fn guesses_at_an_sp_do_not_lock_it_out_at_its_own_address() {
         assert_eq!(fixture.send("AmountCharging", request).await.fault().0, code);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn hundred_guesses_at_a_secret_raise_an_alarm() {
+    let fixture = Fixture::open_with(|settings| settings.http.address_requests_per_second = 1).await;
+    let names = Namespaces::served(Family::ParlayX);
+    let request = |header: &str| message(names, Interface::AmountCharging, "chargeAmount", header, "");
+    fixture.send("AmountCharging", request(&fixture.header())).await;
+    let context = &fixture.node.context;
+    let _evaluator = mpss_core::alarms::start(context);
+    for (guesses, is_expected) in [(99, false), (1, true)] {
+        for _ in 0..guesses {
+            let header = fixture.header().replace("<h:spPassword>", "<h:spPassword>00");
+            fixture.send("AmountCharging", request(&header)).await;
+        }
+        for _ in 0..5 {
+            context.alarms.evaluations().changed().await.unwrap();
+        }
+        let is_raised = context.alarms.open().iter().any(|alarm| alarm.name == "credential_guessing");
+        assert_eq!(is_raised, is_expected);
+    }
+}

@@ -89,7 +89,7 @@ impl FlowNation {
 async fn admit_isag_sp(cluster: &DemoCluster, province: ProvinceId) -> Result<Sp, Failure> {
     let (name, office) = (format!("isag-{province}"), Office::new(cluster, &cluster.new_client("isag"), province));
     let id = office.admit_sp("网关商户", &format!("{}/sps/{name}/webhooks", cluster.sp_url())).await?;
-    let login = IsagLogin { number: format!("351000{province}"), secret: pepper()[..16].to_owned() };
+    let login = IsagLogin { number: format!("351000{province}"), secret: pepper()[..32].to_owned() };
     office.send(endpoints::set_sp_secret(&id, "isag", "isag-md5", &login.secret)).await?;
     Box::pin(cluster.connect_to_isag(province, &id, &name, &login.number)).await?;
     Ok(Sp { id, name, isag: Some(login) })

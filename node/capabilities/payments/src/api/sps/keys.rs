@@ -33,7 +33,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// The permitted length of the secret for the ISAG header.
-const ISAG_SECRET_CHARS: std::ops::RangeInclusive<usize> = 8..=64;
+const ISAG_SECRET_CHARS: std::ops::RangeInclusive<usize> = mpss_config::ISAG_SECRET_CHARS_MIN..=64;
 
 fn key_info(sp: SpId, id: SpKeyId, key: &SpKey, now: LogTime) -> SpKeyInfo {
     SpKeyInfo {
@@ -97,9 +97,9 @@ fn material(
         let secret = if algorithm == SpKeyAlgorithm::IsagMd5 {
             let is_valid =
                 ISAG_SECRET_CHARS.contains(&given.len()) && given.bytes().all(|byte| byte.is_ascii_graphic());
-            is_valid
-                .then(|| Zeroizing::new(given.as_bytes().to_vec()))
-                .ok_or_else(|| invalid("secret", "8 to 64 visible ASCII characters"))?
+            is_valid.then(|| Zeroizing::new(given.as_bytes().to_vec())).ok_or_else(|| {
+                invalid("secret", "22 to 64 random visible ASCII characters; use `openssl rand -hex 16`")
+            })?
         } else {
             let bytes = hex::decode(given).ok().map(Zeroizing::new);
             bytes

@@ -122,7 +122,7 @@ async fn keys_are_set_listed_and_revoked_and_no_secret_is_shown_or_stored() {
     let ed25519 = private(SpKeyAlgorithm::Ed25519, 2);
     api.set_key(sp, "k2", &ed25519).await.is(201);
     api.set_key(sp, "k3", &private(SpKeyAlgorithm::Sm2Sm3, 3)).await.is(201);
-    let isag = json!({"key_id": "isag", "algorithm": "isag-md5", "secret": "pass-word-1"});
+    let isag = json!({"key_id": "isag", "algorithm": "isag-md5", "secret": "pass-word-0123456789ab"});
     api.post(&path, "isag", isag).await.is(201);
     let listed = api.get(&path).await.is(200);
     let text = String::from_utf8(listed.bytes.to_vec()).unwrap();
@@ -145,7 +145,7 @@ async fn keys_are_set_listed_and_revoked_and_no_secret_is_shown_or_stored() {
         (json!({"key_id": "k", "algorithm": "ed25519", "secret": SECRET}), "conflicting_fields", "secret"),
         (json!({"key_id": "k", "algorithm": "hmac-sha256"}), "missing_field", "secret"),
         (json!({"key_id": "k", "algorithm": "hmac-sha256", "secret": "00"}), "invalid_value", "secret"),
-        (json!({"key_id": "k", "algorithm": "isag-md5", "secret": "short"}), "invalid_value", "secret"),
+        (json!({"key_id": "k", "algorithm": "isag-md5", "secret": "x".repeat(21)}), "invalid_value", "secret"),
         (json!({"key_id": "k", "algorithm": "hmac-sha256", "public_key": "00"}), "conflicting_fields", "public_key"),
         (
             json!({"key_id": "k", "algorithm": "ed25519", "public_key": "00", "valid_from": "soon"}),
@@ -180,7 +180,7 @@ async fn keys_are_set_listed_and_revoked_and_no_secret_is_shown_or_stored() {
 
     let bytes = disk_contents(api).await;
     let clear = hex::decode(SECRET).unwrap();
-    for secret in [clear.as_slice(), SECRET.as_bytes(), b"pass-word-1"] {
+    for secret in [clear.as_slice(), SECRET.as_bytes(), b"pass-word-0123456789ab"] {
         assert!(!bytes.windows(secret.len()).any(|window| window == secret), "a secret is on disk in plaintext");
     }
 }
