@@ -6,6 +6,7 @@ use mpss_mutants::{Mutant, is_planted};
 
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, InFlightPosting, PairDay, Tally, write};
 use crate::accounting::counterparty::Counterparty;
+use crate::accounting::days::DayStatus;
 use crate::base::ids::{AnyId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -32,7 +33,7 @@ pub(crate) fn record_inbound(state: &mut State, peer: ProvinceId, kind: Clearing
     write_entry(state, peer, true, Some(today), (kind, Some(id), amount));
 }
 
-/// Writes the entry for an event to which `peer` responded, under the day in the response.
+/// Writes the entry for an event to which `peer` responded, under the day in the response, unless that is after tomorrow.
 pub(crate) fn record_outbound(
     state: &mut State,
     peer: ProvinceId,
@@ -44,6 +45,9 @@ pub(crate) fn record_outbound(
     if amount == Money::ZERO {
         return;
     }
+    // A debtor could otherwise postpone its debt for years.
+    let latest = state.open_day().max(state.now.business_day()).next();
+    let day = day.filter(|day| *day <= latest);
     let day = if is_planted(Mutant::DayChosenByRequester) { Some(state.open_day()) } else { day };
     write_entry(state, peer, false, day, (kind, Some(id), amount));
 }
@@ -74,7 +78,14 @@ pub(crate) fn write_entry(
 pub(crate) fn add_to_day(state: &mut State, peer: ProvinceId, day: BusinessDay, mut sums: PairDay) {
     let first_open = state.accounting.days.posted_upto.get(&peer).map_or(day, |posted| day.max(posted.next()));
     sums.by_sums |= first_open != day;
+    sums.late = late_part(state, first_open, sums.due_to - sums.due_from);
     state.accounting.clearing.pairs.get_or_insert_with((peer, first_open), PairDay::default).add(&sums);
+}
+
+/// Returns what a change of a day's net adds to [`PairDay::late`].
+pub(crate) fn late_part(state: &State, day: BusinessDay, change: Money) -> Money {
+    let is_reported = day < state.open_day() && state.day(day).is_none_or(|row| row.status >= DayStatus::Checked);
+    if is_reported { change.abs() } else { Money::ZERO }
 }
 
 /// Marks the posting of a payment or transfer between provinces as in flight: booked in the ledger, but not final.

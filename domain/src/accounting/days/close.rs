@@ -90,7 +90,7 @@ fn in_turn(state: &State, day: BusinessDay, before: DayStatus) -> Result<Option<
 ///
 /// # Errors
 /// In this order: [`Refusal::DayOpen`]; [`Refusal::DayOutOfOrder`] unless the day is checked and all earlier days are
-/// netted; [`Refusal::PositionsDiffer`] if an amount disagrees with our clearing entries.
+/// netted; [`Refusal::PositionsDiffer`] if a net differs from our clearing entries by more than [`PairDay::late`].
 pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Result<Outcome, Refusal> {
     if in_turn(state, command.day, DayStatus::Checked)?.is_none() {
         return Ok(Outcome::Done);
@@ -108,11 +108,16 @@ pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Resu
         let theirs = command.positions.iter().filter_map(|pair| pair.seen_by(here)).filter(|(of, ..)| *of == peer);
         let (owes, is_owed) =
             theirs.fold((Money::ZERO, Money::ZERO), |sum, (_, owes, is_owed)| (sum.0 + owes, sum.1 + is_owed));
-        // Around an upgrade, the two sides agree only on the net, and an entry may have been added since.
-        if !ours.by_sums && owes - is_owed != ours.due_to - ours.due_from {
+        // After a restore, repairs are still bringing the entries up to the netting.
+        let awaits_repairs = !ours.by_sums && state.precedes_restore(command.day.start());
+        let tolerance = if awaits_repairs { Money::ZERO } else { ours.late };
+        let debt = owes - is_owed;
+        if (debt - (ours.due_to - ours.due_from)).abs() > tolerance {
             return Err(Refusal::PositionsDiffer);
         }
-        pairs.push((peer, days, (owes, is_owed), ours));
+        // Only the net is agreed. The gross amounts may be the peer's, and false ones must not enter the ledger.
+        let is_owed = is_owed.clamp(ours.due_from - tolerance, ours.due_from + tolerance);
+        pairs.push((peer, days, (debt + is_owed, is_owed), ours));
     }
     // No refusal is possible after this point.
     let reason = PostingReason::Positions(command.day);
