@@ -135,6 +135,8 @@ quotas! {
         "The approval requests in a day by the users of an SP, a company or another province.";
     ProvinceCredits province_credits_daily = 200_000 Day "外省每日转入的笔数"
         "The transfers and prizes from another province in a day. Further ones wait there.";
+    ProvinceRepairs province_repair_yuan_daily = 1_000_000 Day "每日按外省流水自动补正的总额（元）"
+        "The yuan of clearing entries that are repaired in a day to match those of another province. Each counts at least 100. Further ones wait.";
     BankBindings bank_bindings_daily = 100_000 Day "银行每日绑卡和换卡的次数"
         "The card bindings that a bank starts or changes in a day.";
     BankTopUps bank_top_up_yuan_daily = 10_000_000 Day "银行每日划账充值的总额（元）"

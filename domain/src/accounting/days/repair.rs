@@ -16,12 +16,15 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
 use crate::orders::{Order, OrderStatus};
+use crate::quotas::{Owner, Quota, usage};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 
 /// Maximum number of events per command, and of disagreements stored per day.
 pub const REPAIRS_MAX: usize = 1_000;
+/// The least that a repair counts against its quota, in yuan, so that the quota also limits the rows.
+const COUNTED_YUAN_MIN: u32 = 100;
 
 /// An event for which only one of two provinces has a clearing entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -78,10 +81,11 @@ fn order_of(state: &State, id: AnyId) -> Option<&Order> {
     state.order(OrderId::from_bits(payment.bits().wrapping_sub(1))).filter(|order| order.payment == payment)
 }
 
-/// Posts each mismatch to `suspense` and lists it in the day's disagreements.
+/// Posts each mismatch to `suspense` and lists it in the day's disagreements, as far as the peer's quota allows.
 ///
 /// # Errors
-/// In this order: [`Refusal::DayOpen`]; [`Refusal::AmountOutOfRange`] for too many events or an invalid amount.
+/// In this order: [`Refusal::DayOpen`]; [`Refusal::AmountOutOfRange`] for too many events or an invalid amount;
+/// [`Refusal::QuotaExceeded`] if the quota allows none.
 pub(crate) fn repair_clearing(state: &mut State, command: &RepairClearing) -> Result<Outcome, Refusal> {
     let &RepairClearing { peer, day, compared, .. } = command;
     state.day(day).ok_or(Refusal::DayOpen)?;
@@ -92,8 +96,11 @@ pub(crate) fn repair_clearing(state: &mut State, command: &RepairClearing) -> Re
     if is_posted || state.pair_day(peer, day).map_or(Tally::default(), |sums| sums.outbound) != compared {
         return Ok(Outcome::Done);
     }
+    let owner = Owner::Province(peer);
+    let counted = |event: &UnpairedEvent| usage::whole_yuan(event.amount).max(COUNTED_YUAN_MIN);
+    Quota::ProvinceRepairs.check(state, owner, command.events.iter().map(counted).min().unwrap_or(0))?;
     for event in &command.events {
-        if state.awaits_response(event.id) {
+        if state.awaits_response(event.id) || Quota::ProvinceRepairs.take(state, owner, counted(event)).is_err() {
             continue;
         }
         let is_booked = !is_planted(Mutant::ClearingOneSide);

@@ -18,6 +18,7 @@ use crate::accounting::settlement::{
 use crate::accounting::{alarms, posting};
 use crate::alarms::AlarmCode;
 use crate::base::ids::{AnyId, PayoutFileId, RailName, SettlementId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::blocklist;
 use crate::controls::step::{MovementRequest, Party};
@@ -133,11 +134,26 @@ fn check_payout(state: &State, row: &Settlement) -> Result<Permit, Refusal> {
     if !row.calls.is_empty() {
         MovementRequest { kind: MovementKind::RepeatedPayout, ..request }.check(state)?;
     }
-    request.check(state)
+    let permit = request.check(state)?;
+    if secures_repairs(state, row) { Err(Refusal::PayoutBlocked) } else { Ok(permit) }
+}
+
+/// Returns `true` if the later unsent payouts to a province do not cover the unresolved repairs in its favour. Only
+/// that province's own word supports those.
+fn secures_repairs(state: &State, row: &Settlement) -> bool {
+    if row.kind != SettlementKind::Positions {
+        return false;
+    }
+    let items = state.suspense_items().filter(|item| item.counterparty == row.counterparty);
+    let unresolved: Money = items.map(|item| (-item.item).max(Money::ZERO)).sum();
+    let later = state
+        .settlements_of(&row.counterparty)
+        .filter(|other| other.id > row.id && other.kind == row.kind && other.status == SettlementStatus::Approved);
+    later.map(|other| other.payout).sum::<Money>() < unresolved
 }
 
 impl State {
-    /// Returns `true` if a compliance measure or a merchant's debt stops the payout of a settlement.
+    /// Returns `true` if a compliance measure, a merchant's debt or a clearing repair stops the payout of a settlement.
     #[must_use]
     pub fn is_payout_blocked(&self, row: &Settlement) -> bool {
         matches!(check_payout(self, row), Err(Refusal::PayoutBlocked))
