@@ -137,6 +137,10 @@ quotas! {
         "The transfers and prizes from another province in a day. Further ones wait there.";
     ProvinceRepairs province_repair_yuan_daily = 1_000_000 Day "每日按外省流水自动补正的总额（元）"
         "The yuan of clearing entries that are repaired in a day to match those of another province. Each counts at least 100. Further ones wait.";
+    PartnerReturns partner_return_yuan_daily = 5_000_000 Day "外省或统一支付平台每日退回往日交易的总额（元）"
+        "The yuan that another province or the UPP refunds or reverses in a day, of payments that are over 24 hours old. Further ones wait there.";
+    PaymentRefunds payment_partial_refunds = 500 Held "单笔支付的部分退款次数"
+        "The partial refunds of one payment by another province or the UPP. The whole remainder can still be refunded.";
     BankBindings bank_bindings_daily = 100_000 Day "银行每日绑卡和换卡的次数"
         "The card bindings that a bank starts or changes in a day.";
     BankTopUps bank_top_up_yuan_daily = 10_000_000 Day "银行每日划账充值的总额（元）"

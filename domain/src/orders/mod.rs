@@ -6,6 +6,7 @@ pub(crate) mod delivery;
 pub(crate) mod held_refund;
 pub(crate) mod incident;
 pub mod paid;
+pub(crate) mod partner_returns;
 pub(crate) mod pay;
 pub mod pay_request;
 pub mod payment;

@@ -24,7 +24,8 @@ use crate::orders::confirmation::request::Reason;
 use crate::orders::confirmation::{self, Confirmation, StepUpSubject};
 use crate::orders::pay_request::{PayRequest, PaymentKind};
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::{debit, progress, refund, reversal, unpaid};
+use crate::orders::{debit, partner_returns, progress, refund, reversal, unpaid};
+use crate::quotas::Owner;
 use crate::rails::payment_calls;
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -224,7 +225,7 @@ fn request_step_up(state: &mut State, request: &PayRequest) -> Result<Outcome, R
 /// # Errors
 /// [`Refusal::PaymentMismatch`] for a payment of this province's own orders or of another order,
 /// [`Refusal::RequestTooOld`] for an unknown payment that may have been pruned, [`Refusal::PartlyRefunded`] after any
-/// refund, [`Refusal::QuotaExceeded`] for an unknown id from the future.
+/// refund, [`Refusal::QuotaExceeded`], also for an unknown id from the future.
 pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Result<Outcome, Refusal> {
     let Some(serving) = command.payment.province().filter(|serving| *serving != state.province) else {
         return Err(Refusal::PaymentMismatch);
@@ -255,6 +256,8 @@ pub(crate) fn reverse_payment(state: &mut State, command: &ReversePayment) -> Re
         PaymentStatus::Reversed | PaymentStatus::Reversing => {}
         PaymentStatus::PartlyRefunded | PaymentStatus::Refunded => return Err(Refusal::PartlyRefunded),
         PaymentStatus::Captured | PaymentStatus::Pending | PaymentStatus::Reserved => {
+            let amount = payment.amount;
+            partner_returns::take_quota(state, Owner::Province(serving), command.payment, amount)?;
             reversal::undo_payment(
                 state,
                 command.payment,
@@ -320,7 +323,7 @@ pub struct RefundPayment {
 /// # Errors
 /// In this order: [`Refusal::AmountOutOfRange`]; [`Refusal::PaymentNotFound`]; [`Refusal::PaymentMismatch`] for this
 /// province's own orders or a known refund id with another amount; [`Refusal::AlreadyReversed`];
-/// [`Refusal::RefundExceedsPaid`].
+/// [`Refusal::RefundExceedsPaid`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn refund_payment(
     state: &mut State,
     &RefundPayment { payment: id, refund, amount }: &RefundPayment,
@@ -346,6 +349,7 @@ pub(crate) fn refund_payment(
         return Err(Refusal::RefundExceedsPaid);
     }
     let serving = payment.serving;
+    partner_returns::take_quota(state, Owner::Province(serving), id, amount)?;
     refund::refund_to_account(state, Permit::COMPENSATION, id, refund, amount, LedgerAccount::DueTo(serving));
     Ok(Outcome::Refunded)
 }

@@ -29,6 +29,7 @@ pub(crate) enum Owner {
     Province(ProvinceId),
     Bank(Option<BankName>),
     Ismp,
+    Upp,
 }
 
 impl Owner {
@@ -49,6 +50,7 @@ impl fmt::Display for Owner {
             Self::Province(province) => write!(f, "province:{province}"),
             Self::Named(name) => write!(f, "user:{name}"),
             Self::Ismp => f.write_str("ismp"),
+            Self::Upp => f.write_str("upp"),
             Self::Bank(None) => f.write_str("bank"),
             Self::Bank(Some(bank)) => write!(f, "bank:{bank}"),
         }

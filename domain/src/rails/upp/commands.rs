@@ -15,7 +15,8 @@ use crate::controls::step::Party;
 use crate::ledger::LedgerAccount;
 use crate::number_plan::home_check;
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::{debit, progress, refund, reversal};
+use crate::orders::{debit, partner_returns, progress, refund, reversal};
+use crate::quotas::Owner;
 use crate::rails::payment_calls;
 use crate::rails::upp::{self, PayUpp, UppNotification, UppOrder, UppRequest};
 use crate::state::State;
@@ -139,7 +140,7 @@ pub struct ReverseUpp {
 /// # Errors
 /// In this order: for an unknown order, subscriber's number unknown or not homed here; [`Refusal::UppOrderMismatch`]
 /// for another subscriber's order; [`Refusal::AlreadyReversed`] if reversed under another reversal number;
-/// [`Refusal::PartlyRefunded`]; [`Refusal::ReversalWindowClosed`].
+/// [`Refusal::PartlyRefunded`]; [`Refusal::ReversalWindowClosed`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn reverse_upp(
     state: &mut State,
     &ReverseUpp { number, msisdn, reversal, .. }: &ReverseUpp,
@@ -162,6 +163,8 @@ pub(crate) fn reverse_upp(
         }
         _ => {}
     }
+    let amount = payment.amount;
+    partner_returns::take_quota(state, Owner::Upp, id, amount)?;
 
     // All checks have passed; nothing below may fail.
     state.entry.notes.upp_event = Some(reversal);
@@ -205,7 +208,7 @@ pub struct RefundUpp {
 /// In this order: invalid amount; [`Refusal::UppOrderNotFound`]; [`Refusal::UppOrderMismatch`] for another subscriber's
 /// order; [`Refusal::UppRefundMismatch`]; [`Refusal::WrongOrderStatus`] while it is pending,
 /// [`Refusal::UppOrderNotPaid`], [`Refusal::AlreadyReversed`]; [`Refusal::RequestTooOld`];
-/// [`Refusal::RefundExceedsPaid`].
+/// [`Refusal::RefundExceedsPaid`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn refund_upp(
     state: &mut State,
     &RefundUpp { number, msisdn, refund, amount }: &RefundUpp,
@@ -233,9 +236,11 @@ pub(crate) fn refund_upp(
     if amount > left {
         return Err(Refusal::RefundExceedsPaid);
     }
+    let id = row.payment;
+    let held = payment.amount;
+    partner_returns::take_quota(state, Owner::Upp, id, amount)?;
 
     // All checks have passed; nothing below may fail.
-    let (id, held) = (row.payment, payment.amount);
     state.entry.notes.upp_event = Some(refund);
     let refund_id: RefundId = state.ids.issue(state.now, state.province);
     payment_calls::capture_held(state, id, held);

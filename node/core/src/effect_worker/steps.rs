@@ -140,6 +140,12 @@ pub(super) async fn step(
         Err(RetryReason::Undecided(Refusal::QuotaExceeded(limit))) if limit.quota == Quota::ProvinceCredits => {
             WorkerMessage::Throttled(lane, row.id, QUOTA_PAUSE)
         }
+        // The captures and the returns of recent payments share this lane, and must not wait.
+        Err(RetryReason::Undecided(Refusal::QuotaExceeded(limit)))
+            if matches!(limit.quota, Quota::PartnerReturns | Quota::PaymentRefunds) =>
+        {
+            WorkerMessage::Postponed(lane, row.id)
+        }
         _ if is_lost => WorkerMessage::Postponed(lane, row.id),
         _ => WorkerMessage::Stepped(lane, row.id),
     };
