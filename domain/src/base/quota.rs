@@ -141,6 +141,8 @@ quotas! {
         "The yuan that another province or the UPP refunds or reverses in a day, of payments that are over 24 hours old. Further ones wait there.";
     PaymentRefunds payment_partial_refunds = 500 Held "单笔支付的部分退款次数"
         "The partial refunds of one payment by another province or the UPP. The whole remainder can still be refunded.";
+    ProvinceDefaultAwards province_unanswered_dispute_yuan_daily = 5_000 Day "外省用户争议因商户逾期未答复而每日自动退款的总额（元）"
+        "The yuan that the disputes and chargebacks from another province win in a day only because SPs did not answer. The second line decides further ones.";
     BankBindings bank_bindings_daily = 100_000 Day "银行每日绑卡和换卡的次数"
         "The card bindings that a bank starts or changes in a day.";
     BankTopUps bank_top_up_yuan_daily = 10_000_000 Day "银行每日划账充值的总额（元）"

@@ -14,6 +14,7 @@ use crate::controls::{Permit, step};
 use crate::orders::OrderEvent;
 use crate::orders::refund::begin_refund;
 use crate::products::Application;
+use crate::quotas::{Owner, Quota, usage};
 use crate::sps::events::SpEvent;
 use crate::sps::events::notify::publish_sp_event;
 use crate::state::State;
@@ -251,6 +252,15 @@ fn needs_decision(state: &State, row: &Dispute) -> bool {
         || !may_concede(state, row)
 }
 
+/// Counts an unanswered claim against the quota of the buyer's province, which could invent more than SPs can answer.
+fn take_default_award(state: &mut State, row: &Dispute) -> Result<(), Refusal> {
+    if row.home == state.province {
+        return Ok(());
+    }
+    state.check_connected(row.home)?;
+    Quota::ProvinceDefaultAwards.take(state, Owner::Province(row.home), usage::whole_yuan(row.amount))
+}
+
 /// Brings an open dispute up to date with its order, its chargeback and the time. Idempotent.
 pub(super) fn review(state: &mut State, mut row: Dispute) {
     track_refund(state, &mut row);
@@ -264,7 +274,7 @@ pub(super) fn review(state: &mut State, mut row: Dispute) {
     } else if next_deadline(state, &row).is_some_and(|due| due <= state.now) {
         match row.status {
             DisputeStatus::AwaitingMerchant => {
-                if needs_decision(state, &row) {
+                if needs_decision(state, &row) || take_default_award(state, &row).is_err() {
                     begin_review(state, &mut row);
                 } else {
                     row.status = DisputeStatus::Unanswered;
