@@ -235,6 +235,11 @@ fn check_calls(state: &State) -> Result<(), String> {
         let moving = state.calls_of(*id).filter(|call| !call.phase.is_final() && call.phase != Phase::Queued).count();
         ensure(moving <= 1 && (!queued || moving == 1), || format!("{id} has {moving} calls in flight"))?;
     }
+    let active = state.rails.bindings.iter().filter(|(_, row)| matches!(row.status, BindingStatus::Active(_)));
+    let mut active: Vec<_> = active.map(|(id, row)| (row.msisdn, *id)).collect();
+    active.sort_unstable();
+    let is_indexed = state.rails.active_bindings.iter().map(|(key, ())| *key).eq(active);
+    ensure(is_indexed, || "the index of confirmed bindings differs from their rows".to_owned())?;
     for (id, binding) in state.rails.bindings.iter() {
         let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingExpiry(*id))).is_some();
         let waits = binding.status == BindingStatus::Waiting;

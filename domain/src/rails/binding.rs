@@ -16,7 +16,7 @@ use crate::accounts::open_account::OpenAccount;
 use crate::accounts::password::{PasswordCheck, PasswordVerifier};
 use crate::accounts::{AccountKind, AccountStatus, Attempt, Tier, attempts, default_account, movement, open_account};
 use crate::base::bank_name::BankName;
-use crate::base::ids::{BindingId, EffectId, Msisdn, RailName, TopUpId};
+use crate::base::ids::{BindingId, EffectId, IssuedId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::MovementKind;
@@ -302,10 +302,8 @@ pub(crate) fn expire_binding(state: &mut State, id: BindingId) {
 }
 
 fn active_bindings(state: &State, msisdn: Msisdn) -> Vec<BindingId> {
-    let rows = state.rails.bindings.iter().map(|(_, row)| row);
-    rows.filter(|row| row.msisdn == msisdn && matches!(row.status, BindingStatus::Active(_)))
-        .map(|row| row.id)
-        .collect()
+    let keys = state.rails.active_bindings.iter_from((msisdn, BindingId::from_bits(0)));
+    keys.take_while(|((of, _), ())| *of == msisdn).map(|((_, id), ())| *id).collect()
 }
 
 /// Ends the confirmed bindings of a number. The caller closes their accounts.
@@ -318,6 +316,7 @@ pub(crate) fn end_active_bindings(state: &mut State, msisdn: Msisdn) {
 /// Moves the confirmed bindings of a subscriber to a new number, and tells their banks.
 pub(crate) fn move_active_bindings(state: &mut State, old: Msisdn, new: Msisdn) {
     for id in active_bindings(state, old) {
+        state.rails.active_bindings.remove(&(old, id));
         let row = state.rails.bindings.get_mut(&id).expect("just found");
         row.msisdn = new;
         let status = row.status;
@@ -333,6 +332,11 @@ fn close_binding(state: &mut State, id: BindingId, status: BindingStatus) {
     let previous_effect = std::mem::replace(&mut row.pending_effect, effect);
     if row.status == BindingStatus::Waiting {
         state.rails.waiting_bindings.remove(&row.msisdn);
+    }
+    if matches!(status, BindingStatus::Active(_)) {
+        state.rails.active_bindings.insert((row.msisdn, id), ());
+    } else {
+        state.rails.active_bindings.remove(&(row.msisdn, id));
     }
     row.status = status;
     let timer = Timer::new(row.until, TimerKind::BindingExpiry(id));

@@ -66,6 +66,8 @@ pub(crate) struct RailRows {
     pub(crate) bindings: Table<BindingId, funding::Binding, 64>,
     /// The binding that awaits confirmation, by number.
     pub(crate) waiting_bindings: Table<Msisdn, BindingId, 64>,
+    /// The confirmed bindings, by number.
+    pub(crate) active_bindings: Table<(Msisdn, BindingId), (), 64>,
     pub(crate) binding_requests: binding_request::BindingRequests,
     pub(crate) recharges: recharge::Recharges,
     pub(crate) bank_top_ups: bank_top_up::BankTopUps,
