@@ -46,7 +46,7 @@ const RUNNING_CORPORATE_BANK_CALLS_MAX: usize = 8;
 /// Maximum rows that a lane has dequeued, whether running or delayed, unless more may run. Postponed rows do not count.
 const DEQUEUED_MAX: usize = 512;
 
-/// Delay of a row that needs a record that the other province has lost. A copy may still be found.
+/// Delay of a row that waits for the other province's quota, or for a copy of a record that it has lost.
 const POSTPONEMENT: Duration = Duration::from_secs(600);
 
 /// Maximum state reads per message, after which other messages are handled.
@@ -91,7 +91,7 @@ pub(crate) enum WorkerMessage {
     More,
     /// A step has ended. Its row is gone if the result was recorded.
     Stepped(Lane, EffectId),
-    /// A step has ended because the other province has lost a record.
+    /// A step has ended because the other province has lost a record, or its quota is used up.
     Postponed(Lane, EffectId),
     /// A step has ended because the receiver has asked for a pause.
     Throttled(Lane, EffectId, Duration),
@@ -134,7 +134,7 @@ struct LaneState {
     ready: Vec<EffectId>,
     /// Number of failed attempts of each row.
     failures: BTreeMap<EffectId, u32>,
-    /// Rows that wait for a lost record. They may never complete, so they must not fill the lane.
+    /// Rows that wait for a quota or a lost record. They may never complete, so they must not fill the lane.
     postponed: BTreeSet<EffectId>,
     /// End of the pause that the receiver has asked for.
     paused_until: Duration,
