@@ -378,8 +378,10 @@ pub struct PairDay {
     pub due_from: Money,
     /// `true` if the two sides can compare only totals, because of an opening entry or an entry without an agreed day.
     pub by_sums: bool,
-    /// The changes since the day was checked, without signs, in fen. The netting may have missed them.
-    pub late: Money,
+    /// The increases of this province's net debt since the day was checked, in fen. The netting may have missed them.
+    pub late_debts: Money,
+    /// The decreases since then, in fen.
+    pub late_claims: Money,
     /// Lowest and highest entry number; the range may include entries of other days.
     pub entries: (u64, u64),
 }
@@ -392,7 +394,8 @@ impl PairDay {
         self.due_to += other.due_to;
         self.due_from += other.due_from;
         self.by_sums |= other.by_sums;
-        self.late += other.late;
+        self.late_debts += other.late_debts;
+        self.late_claims += other.late_claims;
         let firsts = [self.entries.0, other.entries.0].into_iter().filter(|first| *first != 0);
         self.entries = (firsts.min().unwrap_or(0), self.entries.1.max(other.entries.1));
     }

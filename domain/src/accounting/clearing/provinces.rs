@@ -78,14 +78,11 @@ pub(crate) fn write_entry(
 pub(crate) fn add_to_day(state: &mut State, peer: ProvinceId, day: BusinessDay, mut sums: PairDay) {
     let first_open = state.accounting.days.posted_upto.get(&peer).map_or(day, |posted| day.max(posted.next()));
     sums.by_sums |= first_open != day;
-    sums.late = late_part(state, first_open, sums.due_to - sums.due_from);
+    if first_open < state.open_day() && state.day(first_open).is_none_or(|row| row.status >= DayStatus::Checked) {
+        sums.late_debts = (sums.due_to - sums.due_from).max(Money::ZERO);
+        sums.late_claims = (sums.due_from - sums.due_to).max(Money::ZERO);
+    }
     state.accounting.clearing.pairs.get_or_insert_with((peer, first_open), PairDay::default).add(&sums);
-}
-
-/// Returns what a change of a day's net adds to [`PairDay::late`].
-pub(crate) fn late_part(state: &State, day: BusinessDay, change: Money) -> Money {
-    let is_reported = day < state.open_day() && state.day(day).is_none_or(|row| row.status >= DayStatus::Checked);
-    if is_reported { change.abs() } else { Money::ZERO }
 }
 
 /// Marks the posting of a payment or transfer between provinces as in flight: booked in the ledger, but not final.

@@ -90,7 +90,7 @@ fn in_turn(state: &State, day: BusinessDay, before: DayStatus) -> Result<Option<
 ///
 /// # Errors
 /// In this order: [`Refusal::DayOpen`]; [`Refusal::DayOutOfOrder`] unless the day is checked and all earlier days are
-/// netted; [`Refusal::PositionsDiffer`] if a net differs from our clearing entries by more than [`PairDay::late`].
+/// netted; [`Refusal::PositionsDiffer`] if a net differs from our clearing entries by more than the late ones.
 pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Result<Outcome, Refusal> {
     if in_turn(state, command.day, DayStatus::Checked)?.is_none() {
         return Ok(Outcome::Done);
@@ -110,13 +110,13 @@ pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Resu
             theirs.fold((Money::ZERO, Money::ZERO), |sum, (_, owes, is_owed)| (sum.0 + owes, sum.1 + is_owed));
         // After a restore, repairs are still bringing the entries up to the netting.
         let awaits_repairs = !ours.by_sums && state.precedes_restore(command.day.start());
-        let tolerance = if awaits_repairs { Money::ZERO } else { ours.late };
         let debt = owes - is_owed;
-        if (debt - (ours.due_to - ours.due_from)).abs() > tolerance {
+        let excess = debt - (ours.due_to - ours.due_from);
+        if !(-ours.late_debts..=ours.late_claims).contains(&excess) || awaits_repairs && excess != Money::ZERO {
             return Err(Refusal::PositionsDiffer);
         }
         // Only the net is agreed. The gross amounts may be the peer's, and false ones must not enter the ledger.
-        let is_owed = is_owed.clamp(ours.due_from - tolerance, ours.due_from + tolerance);
+        let is_owed = is_owed.clamp(ours.due_from - ours.late_claims, ours.due_from + ours.late_debts);
         pairs.push((peer, days, (debt + is_owed, is_owed), ours));
     }
     // No refusal is possible after this point.

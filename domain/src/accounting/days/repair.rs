@@ -129,12 +129,12 @@ fn repair(
     } else {
         // The journal is append-only, so the entry is only subtracted from the day's totals.
         more = -more;
-        let late = provinces::late_part(state, day, more);
         let sums = state.accounting.clearing.pairs.get_or_insert_with((peer, day), PairDay::default);
-        sums.late += late;
         let digest = sums.outbound.digest.wrapping_sub(clearing_digest(kind, Some(id), amount));
         sums.outbound = Tally { count: sums.outbound.count.saturating_sub(1), sum: sums.outbound.sum - amount, digest };
-        *(if account == LedgerAccount::DueTo(peer) { &mut sums.due_to } else { &mut sums.due_from }) += more;
+        let mut change = PairDay::default();
+        *(if account == LedgerAccount::DueTo(peer) { &mut change.due_to } else { &mut change.due_from }) = more;
+        provinces::add_to_day(state, peer, day, change);
         alarms::raised::raise(state, AlarmCode::ClearingWithoutEvent, format!("province:{peer} {id}"));
     }
     let side = Side {

@@ -42,7 +42,7 @@ impl ProvinceReport {
             // Repeated rows would add up to a position that the other province refuses.
             && pairs.iter().map(|(peer, day, _)| (peer, day)).is_sorted_by(|one, next| one < next)
             && pairs.iter().all(|(.., sums)| {
-                [sums.due_to, sums.due_from, sums.late, sums.inbound.sum, sums.outbound.sum].into_iter().all(is_within_limit)
+                [sums.due_to, sums.due_from, sums.late_debts, sums.late_claims, sums.inbound.sum, sums.outbound.sum].into_iter().all(is_within_limit)
                     && sums.inbound.count.max(sums.outbound.count) <= FIGURE_MAX
             })
     }
