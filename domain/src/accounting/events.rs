@@ -231,20 +231,15 @@ pub(crate) fn order_booked(state: &mut State, order: &Order) {
     if state.orders.holds.get(&order.id).is_some() {
         provinces::mark_in_flight(state, AnyId::of(order.payment), LedgerAccount::DueFrom(order.home), order.amount);
     } else {
-        on_purchase_response(state, order);
+        provinces::record_purchase(state, order);
     }
-}
-
-fn on_purchase_response(state: &mut State, order: &Order) {
-    let day = state.entry.notes.days.purchase;
-    provinces::record_outbound(state, order.home, ClearingKind::Purchase, AnyId::of(order.payment), order.amount, day);
 }
 
 /// Serving province: records the response to a capture. For an order being reversed, nothing may have been captured.
 pub(crate) fn on_capture_response(state: &mut State, order: &Order) {
     let is_in_use = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
     if is_in_use && provinces::clear_in_flight(state, AnyId::of(order.payment)) {
-        on_purchase_response(state, order);
+        provinces::record_purchase(state, order);
     }
 }
 
@@ -252,7 +247,7 @@ pub(crate) fn on_capture_response(state: &mut State, order: &Order) {
 pub(crate) fn on_refund_response(state: &mut State, order: &Order, refund: AnyId, amount: Money) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= amount;
     on_capture_response(state, order);
-    provinces::record_outbound(state, order.home, ClearingKind::Refund, refund, amount, state.entry.notes.days.event);
+    provinces::record_return(state, order, ClearingKind::Refund, refund, amount);
 }
 
 /// Serving province: records an acknowledged reversal. `order.booked` still has its value from before the reversal.
@@ -267,10 +262,10 @@ pub(crate) fn on_reversal_response(state: &mut State, order: &Order) {
         if day.is_none() {
             return;
         }
-        on_purchase_response(state, order);
+        provinces::record_purchase(state, order);
     }
     let (reversal, _) = order.reversal().expect("a reversed order has a reversal request");
-    provinces::record_outbound(state, order.home, ClearingKind::Reversal, AnyId::of(reversal), order.amount, day);
+    provinces::record_return(state, order, ClearingKind::Reversal, AnyId::of(reversal), order.amount);
 }
 
 fn transfer_record(

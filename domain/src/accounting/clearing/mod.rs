@@ -431,6 +431,7 @@ pub(crate) struct ClearingRows {
     /// Keyed by payment or transfer id.
     pub(crate) in_flight: Table<AnyId, InFlightPosting, 64>,
     /// Days of the entries for other provinces' requests, keyed by event id bits; retained as long as payments.
+    /// It also has the day that a home province has named for our payment, if the payment was issued on another one.
     pub(crate) response_days: Table<u64, BusinessDay, 128>,
     /// Total tax withheld according to the award rows, in fen.
     pub(crate) tax_withheld: Money,

@@ -7,10 +7,11 @@ use mpss_mutants::{Mutant, is_planted};
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, InFlightPosting, PairDay, Tally, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::days::DayStatus;
-use crate::base::ids::{AnyId, ProvinceId};
+use crate::base::ids::{AnyId, IssuedId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
+use crate::orders::Order;
 use crate::state::State;
 
 /// Returns the account that an entry affects, and the increase of the amount owed on it, in fen.
@@ -45,11 +46,33 @@ pub(crate) fn record_outbound(
     if amount == Money::ZERO {
         return;
     }
-    // A debtor could otherwise postpone its debt for years.
-    let latest = state.open_day().max(state.now.business_day()).next();
-    let day = day.filter(|day| *day <= latest);
-    let day = if is_planted(Mutant::DayChosenByRequester) { Some(state.open_day()) } else { day };
+    let day = if is_planted(Mutant::DayChosenByRequester) { Some(state.open_day()) } else { plausible(state, day) };
     write_entry(state, peer, false, day, (kind, Some(id), amount));
+}
+
+/// Drops a day after tomorrow, with which a debtor could postpone its debt for years.
+fn plausible(state: &State, named: Option<BusinessDay>) -> Option<BusinessDay> {
+    named.filter(|day| *day <= state.open_day().max(state.now.business_day()).next())
+}
+
+/// Writes the entry for an order's payment, under the day in the home province's response.
+pub(crate) fn record_purchase(state: &mut State, order: &Order) {
+    let named = plausible(state, state.entry.notes.days.purchase);
+    let day = named.unwrap_or(state.open_day());
+    if order.amount.is_positive() && day != order.payment.issued_at().business_day() {
+        state.accounting.clearing.response_days.insert(order.payment.bits(), day);
+    }
+    record_outbound(state, order.home, ClearingKind::Purchase, AnyId::of(order.payment), order.amount, named);
+}
+
+/// Writes the entry for an order's refund or reversal, never under an earlier day than its payment. The home province
+/// could otherwise be paid for the return, and stay away from the netting of the payment.
+pub(crate) fn record_return(state: &mut State, order: &Order, kind: ClearingKind, id: AnyId, amount: Money) {
+    let stored = state.accounting.clearing.response_days.get(&order.payment.bits()).copied();
+    let paid_on = stored.unwrap_or_else(|| order.payment.issued_at().business_day());
+    let named = plausible(state, state.entry.notes.days.event);
+    let day = if named.unwrap_or(state.open_day()) < paid_on { Some(paid_on) } else { named };
+    record_outbound(state, order.home, kind, id, amount, day);
 }
 
 /// Writes an entry with `peer`, under the day `named` or else the current day.
