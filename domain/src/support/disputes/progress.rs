@@ -17,6 +17,7 @@ use crate::products::Application;
 use crate::quotas::{Owner, Quota, usage};
 use crate::sps::events::SpEvent;
 use crate::sps::events::notify::publish_sp_event;
+use crate::staff::Delegate;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
@@ -252,13 +253,15 @@ fn needs_decision(state: &State, row: &Dispute) -> bool {
         || !may_concede(state, row)
 }
 
-/// Counts an unanswered claim against the quota of the buyer's province, which could invent more than SPs can answer.
+/// Counts an unanswered claim against the quota of the group that has sent it, which could invent more than SPs can
+/// answer.
 fn take_default_award(state: &mut State, row: &Dispute) -> Result<(), Refusal> {
-    if row.home == state.province {
+    let sender = row.history.first().and_then(|opened| Delegate::province_of(&opened.by)).unwrap_or(row.home);
+    if sender == state.province {
         return Ok(());
     }
-    state.check_connected(row.home)?;
-    Quota::ProvinceDefaultAwards.take(state, Owner::Province(row.home), usage::whole_yuan(row.amount))
+    state.check_connected(sender)?;
+    Quota::ProvinceDefaultAwards.take(state, Owner::Province(sender), usage::whole_yuan(row.amount))
 }
 
 /// Brings an open dispute up to date with its order, its chargeback and the time. Idempotent.
