@@ -106,10 +106,10 @@ impl State {
                 Some((format!("{} K{}: {}", row.cut.day, failed.number, failed.detail), row.cut_at))
             }),
         );
-        let disagreeing = self.days().filter(|row| row.status < DayStatus::Netted);
-        let ours = disagreeing.filter_map(|row| {
+        let ours = self.days().filter_map(|row| {
             row.disagreements
-                .first()
+                .iter()
+                .find(|(peer, _)| row.status < DayStatus::Netted || self.pair_day(*peer, row.cut.day).is_some())
                 .map(|(peer, _)| (format!("{} province:{peer}: {}", row.cut.day, row.disagreements.len()), row.cut_at))
         });
         let netted = self.nettings().last().into_iter().flat_map(|netting| {

@@ -56,8 +56,8 @@ pub(crate) fn record_netting(state: &mut State, netting: &Netting) -> Result<Out
         None => {}
     }
     for one in &netting.netted {
-        for other in netting.netted.iter().filter(|other| one < other) {
-            rows.netted_upto.insert((*one, *other), netting.day);
+        for other in netting.peers_of(*one).filter(|other| one < other) {
+            rows.netted_upto.insert((*one, other), netting.day);
         }
     }
     state.entry.digest.feed(netting);

@@ -254,11 +254,17 @@ pub struct Netting {
     pub netted: Vec<ProvinceId>,
     /// Provinces that had not reported a checked day; their part is deferred to a later netting.
     pub absent: Vec<ProvinceId>,
-    /// Pairs whose clearing entries disagree; both provinces are deferred like absent ones.
+    /// Pairs whose clearing entries disagree; only these pairs are deferred, so that a false report stops no province.
     pub differing: Vec<(ProvinceId, ProvinceId)>,
 }
 
 impl Netting {
+    /// Returns the netted provinces that agree with `province`, including itself.
+    pub(crate) fn peers_of(&self, province: ProvinceId) -> impl Iterator<Item = ProvinceId> {
+        let agrees = move |peer: &ProvinceId| !self.differing.contains(&(province.min(*peer), province.max(*peer)));
+        self.netted.iter().copied().filter(agrees)
+    }
+
     /// Returns each netted province's net receivable, in fen; negative for a net debt. The amounts sum to zero.
     #[must_use]
     pub fn nets(&self) -> Vec<(ProvinceId, Money)> {

@@ -1,6 +1,6 @@
 //! Netting at the national platform (accounting 6.3): both sides of each pair are compared before anything is netted.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
@@ -79,16 +79,8 @@ impl State {
                 }
             }
         }
-        let held: BTreeSet<_> = differing.iter().flat_map(|(one, other)| [*one, *other]).collect();
-        pairs.retain(|pair| !held.contains(&pair.one) && !held.contains(&pair.other));
         let absent = provinces.iter().copied().filter(|province| !ready.contains_key(province)).collect();
-        Netting {
-            day,
-            pairs,
-            netted: ready.into_keys().filter(|province| !held.contains(province)).collect(),
-            absent,
-            differing,
-        }
+        Netting { day, pairs, netted: ready.into_keys().collect(), absent, differing }
     }
 
     /// National platform: returns the positions that `province` must post for `day`. Returns `None` until the day is
@@ -98,7 +90,7 @@ impl State {
         let netting = self.nettings().find(|netting| netting.day >= day && netting.netted.contains(&province))?;
         let (peers, positions) = match netting.day == day {
             true => (
-                netting.netted.clone(),
+                netting.peers_of(province).collect(),
                 netting.pairs.iter().filter(|pair| pair.seen_by(province).is_some()).copied().collect(),
             ),
             false => (Vec::new(), Vec::new()),
@@ -111,6 +103,22 @@ impl State {
 mod tests {
     use super::*;
     use crate::base::money::Money;
+
+    #[test]
+    fn false_report_defers_only_its_pair() {
+        let [honest, victim, liar] = [11, 44, 51].map(|code| ProvinceId::new(code).expect("a province"));
+        let day = BusinessDay(1);
+        let claim = (victim, day, PairDay { due_from: Money::fen(1), ..PairDay::default() });
+        let reports = [(honest, vec![]), (victim, vec![]), (liar, vec![claim])]
+            .map(|(province, pairs)| PositionReport { province, is_ready: true, pairs });
+        let mut state = State::new(ProvinceId::NATIONAL);
+        let netting = state.net(day, &[honest, victim, liar], &reports);
+        state.accounting.days.nettings.insert(day, netting);
+        let peers = |province| state.positions_for(province, day).expect("it is netted").peers;
+        assert_eq!(peers(honest), [honest, victim, liar]);
+        assert_eq!(peers(victim), [honest, victim]);
+        assert_eq!(peers(liar), [honest, liar]);
+    }
 
     #[test]
     fn netting_after_a_deferred_day_has_one_position_for_each_day() {

@@ -1,7 +1,7 @@
 //! Netting between provinces (省际清算, accounting 6.3). The national platform fetches every province's report and nets
 //! the positions. Each province, including the platform, then fetches and posts its own positions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use mpss_domain::accounting::days::close::PostPositions;
@@ -103,27 +103,9 @@ impl Stage for NetStage {
 fn net(state: &State, day: BusinessDay, provinces: &[ProvinceId], reports: Vec<ProvinceReport>) -> days::Netting {
     let cut = reports.iter().map(|response| PositionReport { is_ready: response.is_cut, ..response.report.clone() });
     let differing = state.net(day, provinces, &cut.collect::<Vec<_>>()).differing;
-    let paused = paused_provinces(&differing, |province| state.check_connected(province).is_err());
-    let is_paused = |province: ProvinceId| paused.contains(&province);
-    let agreeing: Vec<_> = reports
-        .into_iter()
-        .filter(|response| response.is_cut && !is_paused(response.report.province))
-        .map(|response| response.report)
-        .collect();
-    let mut netting = state.net(day, provinces, &agreeing);
-    netting.absent.retain(|province| !is_paused(*province));
-    days::Netting { differing, ..netting }
-}
-
-/// Returns the provinces that wait for a later netting: of each differing pair, the one that is disconnected or differs
-/// with more provinces, and otherwise both. One false report would stop the whole nation if both always waited.
-fn paused_provinces(
-    differing: &[(ProvinceId, ProvinceId)],
-    is_disconnected: impl Fn(ProvinceId) -> bool,
-) -> BTreeSet<ProvinceId> {
-    let sides = || differing.iter().flat_map(|&(one, other)| [(one, other), (other, one)]);
-    let suspicion = |province| (is_disconnected(province), sides().filter(|(one, _)| *one == province).count());
-    sides().filter(|&(one, other)| suspicion(one) >= suspicion(other)).map(|(one, _)| one).collect()
+    let checked: Vec<_> =
+        reports.into_iter().filter(|response| response.is_cut).map(|response| response.report).collect();
+    days::Netting { differing, ..state.net(day, provinces, &checked) }
 }
 
 /// The stage that advances a day from `checked` to `netted`.
@@ -171,7 +153,7 @@ mod tests {
     const DAY: BusinessDay = BusinessDay(1);
 
     fn province(code: u8) -> ProvinceId {
-        ProvinceId::new(code).unwrap()
+        ProvinceId::new(code).expect("a province")
     }
 
     /// Returns a report that claims one fen from each of `debtors`.
@@ -179,21 +161,6 @@ mod tests {
         let claim = PairDay { due_from: Money::fen(1), ..PairDay::default() };
         let pairs = debtors.iter().map(|debtor| (province(*debtor), DAY, claim)).collect();
         ProvinceReport { report: PositionReport { province: province(code), is_ready: true, pairs }, is_cut: true }
-    }
-
-    #[test]
-    fn province_that_differs_with_all_others_waits_alone() {
-        let reports = vec![report(11, &[]), report(44, &[]), report(51, &[11, 44])];
-        let netting = net(&State::new(ProvinceId::NATIONAL), DAY, &[11, 44, 51].map(province), reports);
-        assert_eq!(netting.netted, [11, 44].map(province));
-        assert_eq!(netting.differing.len(), 2);
-    }
-
-    #[test]
-    fn both_provinces_of_a_differing_pair_wait_until_one_is_disconnected() {
-        let differing = [(province(44), province(51))];
-        assert_eq!(paused_provinces(&differing, |_| false), [44, 51].map(province).into());
-        assert_eq!(paused_provinces(&differing, |code| code == province(51)), [province(51)].into());
     }
 
     #[test]
