@@ -2,6 +2,7 @@
 
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;
+use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::debits::UnappliedDebits;
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat, Settlement, SettlementStatus};
 use mpss_domain::staff::Permission;
@@ -61,9 +62,14 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let debits = UnappliedDebits::of(state);
     for (row, account) in rows.into_iter().take(ROWS) {
         let (link, debit) = (statement::link(console, row), debits.candidate_for(row));
+        let obstacle = if matches!(row.counterparty, Counterparty::Province(_)) && state.is_payout_blocked(row) {
+            console.t("省际差错待处理", "Resolve its differences first")
+        } else {
+            console.t("无可用账户", "No usable account")
+        };
         table.row([
             if can_instruct && account.is_some() && debit.is_none() { link.selectable(row.id) } else { link },
-            account.map_or_else(|| Cell::badge(console.t("无可用账户", "No usable account"), Tone::Bad), Cell::text),
+            account.map_or_else(|| Cell::badge(obstacle, Tone::Bad), Cell::text),
             Cell::day(row.due_on).highlighted(row.due_on < console.today()),
             Cell::yuan(row.payout),
             debit.map_or_else(
