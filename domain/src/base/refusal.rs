@@ -885,8 +885,8 @@ refusals! {
     TransactionNotAllowed = 14202 "transaction_not_allowed" never "该交易暂时无法办理，请联系客服"
         "The transaction cannot be made at present. Contact customer service.";
     /// The blocklist or a suspension for risk stops the payouts to an SP, or an open difference those to a province.
-    PayoutBlocked = 14203 "payout_blocked" retry "所选结算单中有收款方被限制收款，请取消勾选或联系合规人员；省际出款请先处理与该省的差错"
-        "A payee of these settlements must not be paid at present. Leave its settlements out, or ask a compliance officer. A repeated payout also waits for the SP's disputes, held refunds and debt. A payout to a province waits until its differences are resolved.";
+    PayoutBlocked = 14203 "payout_blocked" retry "所选结算单中有收款方被限制收款，请取消勾选或联系合规人员；省际出款请先处理与该省的差错和超限欠款"
+        "A payee of these settlements must not be paid at present. Leave its settlements out, or ask a compliance officer. A repeated payout also waits for the SP's disputes, held refunds and debt. A payout to a province waits for its open differences, and for its debt beyond the exposure limit.";
     /// The party of a blocklist entry is not one of this province.
     BlocklistTargetUnknown = 14204 "blocklist_target_unknown" never "本省没有该号码、实名客户、银行卡或商户"
         "This province has no such number, verified person, bound card or SP. Add the entry in the party's own province.";

@@ -135,25 +135,27 @@ fn check_payout(state: &State, row: &Settlement) -> Result<Permit, Refusal> {
         MovementRequest { kind: MovementKind::RepeatedPayout, ..request }.check(state)?;
     }
     let permit = request.check(state)?;
-    if secures_repairs(state, row) { Err(Refusal::PayoutBlocked) } else { Ok(permit) }
+    if secures_claims(state, row) { Err(Refusal::PayoutBlocked) } else { Ok(permit) }
 }
 
-/// Returns `true` if the later unsent payouts to a province do not cover the unresolved repairs in its favour. Only
-/// that province's own word supports those.
-fn secures_repairs(state: &State, row: &Settlement) -> bool {
+/// Returns `true` if the later unsent payouts to a province do not cover the unresolved repairs in its favour, which
+/// only its own word supports, and its debt beyond its exposure limit.
+fn secures_claims(state: &State, row: &Settlement) -> bool {
     if row.kind != SettlementKind::Positions {
         return false;
     }
     let items = state.suspense_items().filter(|item| item.counterparty == row.counterparty);
     let unresolved: Money = items.map(|item| (-item.item).max(Money::ZERO)).sum();
+    let limit = state.exposure_limit(&row.counterparty).unwrap_or_default();
+    let overdrawn = (state.exposure(&row.counterparty) - limit).max(Money::ZERO);
     let later = state
         .settlements_of(&row.counterparty)
         .filter(|other| other.id > row.id && other.kind == row.kind && other.status == SettlementStatus::Approved);
-    later.map(|other| other.payout).sum::<Money>() < unresolved
+    later.map(|other| other.payout).sum::<Money>() < unresolved + overdrawn
 }
 
 impl State {
-    /// Returns `true` if a compliance measure, a merchant's debt or a clearing repair stops the payout of a settlement.
+    /// Returns `true` if a compliance measure, the payee's debt or a clearing repair stops the payout of a settlement.
     #[must_use]
     pub fn is_payout_blocked(&self, row: &Settlement) -> bool {
         matches!(check_payout(self, row), Err(Refusal::PayoutBlocked))

@@ -63,7 +63,7 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     for (row, account) in rows.into_iter().take(ROWS) {
         let (link, debit) = (statement::link(console, row), debits.candidate_for(row));
         let obstacle = if matches!(row.counterparty, Counterparty::Province(_)) && state.is_payout_blocked(row) {
-            console.t("省际差错待处理", "Resolve its differences first")
+            console.t("有未处理差错或超限欠款", "Held for differences or debt")
         } else {
             console.t("无可用账户", "No usable account")
         };
