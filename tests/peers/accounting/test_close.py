@@ -34,7 +34,7 @@ def faulty_demo(mpss, workdir):
         yield demo
 
 
-def test_disagreeing_provinces_are_not_netted_or_certified(faulty_demo):
+def test_province_with_wrong_books_is_not_netted_or_certified(faulty_demo):
     demo = faulty_demo
     here, away, payments, path = demo.here, demo.away, run_roaming_day(demo)[:3], f"/v1/accounting/days/{D}"
     disputed = lambda: sorted(set(re.findall(r"P\d{17}-\d\d-\d{5}", json.dumps(here.request(f"GET {path}").body.get("disagreements")))))

@@ -34,7 +34,7 @@ pub(crate) fn record_inbound(state: &mut State, peer: ProvinceId, kind: Clearing
     write_entry(state, peer, true, Some(today), (kind, Some(id), amount));
 }
 
-/// Writes the entry for an event to which `peer` responded, under the day in the response, unless that is after tomorrow.
+/// Writes the entry for an event to which `peer` responded, under the day in the response, if that is plausible.
 pub(crate) fn record_outbound(
     state: &mut State,
     peer: ProvinceId,
@@ -50,9 +50,11 @@ pub(crate) fn record_outbound(
     write_entry(state, peer, false, day, (kind, Some(id), amount));
 }
 
-/// Drops a day after tomorrow, with which a debtor could postpone its debt for years.
+/// Drops a day after tomorrow, with which a debtor could postpone its debt for years, or over a year ago, with which it
+/// could fill our position report.
 fn plausible(state: &State, named: Option<BusinessDay>) -> Option<BusinessDay> {
-    named.filter(|day| *day <= state.open_day().max(state.now.business_day()).next())
+    let today = state.open_day().max(state.now.business_day());
+    named.filter(|day| *day <= today.next() && today.0.saturating_sub(day.0) <= 366)
 }
 
 /// Writes the entry for an order's payment, under the day in the home province's response.

@@ -109,7 +109,7 @@ pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Resu
         let (owes, is_owed) =
             theirs.fold((Money::ZERO, Money::ZERO), |sum, (_, owes, is_owed)| (sum.0 + owes, sum.1 + is_owed));
         // After a restore, repairs are still bringing the entries up to the netting.
-        let awaits_repairs = !ours.by_sums && state.precedes_restore(command.day.start());
+        let awaits_repairs = !ours.by_sums && state.precedes_restore(command.day.next().start());
         let debt = owes - is_owed;
         let excess = debt - (ours.due_to - ours.due_from);
         if !(-ours.late_debts..=ours.late_claims).contains(&excess) || awaits_repairs && excess != Money::ZERO {

@@ -11,6 +11,10 @@ use crate::base::ids::ProvinceId;
 use crate::base::time::BusinessDay;
 use crate::state::State;
 
+/// The number of earlier days that have their own position in a netting. Older ones share the first, so that a padded
+/// report cannot make the other province's certificate too large to sign.
+const EARLIER_DAYS_MAX: u32 = 63;
+
 /// A province's report to the national platform for the netting of a day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PositionReport {
@@ -46,6 +50,7 @@ impl State {
         let ready: BTreeMap<_, _> =
             reports.iter().filter(|report| report.is_ready).map(|report| (report.province, report)).collect();
         let (mut pairs, mut differing) = (Vec::new(), Vec::new());
+        let first_day = BusinessDay(day.0.saturating_sub(EARLIER_DAYS_MAX));
         for (&one, one_report) in &ready {
             for (&other, other_report) in ready.range(one..).skip(1) {
                 // A province that has not posted the last netting yet still reports its days.
@@ -57,7 +62,7 @@ impl State {
                     for (_, since, sums) in
                         rows.filter(|(of, since, _)| *of == peer && Some(*since) > after && *since <= day)
                     {
-                        days.entry(*since).or_default()[side].add(sums);
+                        days.entry(first_day.max(*since)).or_default()[side].add(sums);
                         totals[side].add(sums);
                     }
                 }
@@ -103,6 +108,18 @@ impl State {
 mod tests {
     use super::*;
     use crate::base::money::Money;
+
+    #[test]
+    fn padded_report_gets_a_limited_number_of_positions() {
+        let [liar, victim] = [11, 44].map(|code| ProvinceId::new(code).expect("a province"));
+        let padding = (1..=1_000).map(|day| (victim, BusinessDay(day), PairDay::default())).collect();
+        let reports = [(liar, padding), (victim, vec![])].map(|(province, pairs)| PositionReport {
+            province,
+            is_ready: true,
+            pairs,
+        });
+        assert_eq!(State::new(ProvinceId::NATIONAL).net(BusinessDay(1_000), &[liar, victim], &reports).pairs.len(), 64);
+    }
 
     #[test]
     fn false_report_defers_only_its_pair() {

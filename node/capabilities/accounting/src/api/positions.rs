@@ -76,7 +76,7 @@ struct PositionsResponse {
     sum_fen: i64,
     /// Provinces whose positions are deferred to a later day.
     absent: Vec<values::ProvinceId>,
-    /// Pairs whose entries disagree; both provinces are deferred.
+    /// Pairs whose entries disagree; only these pairs are deferred.
     differing: Vec<Vec<String>>,
 }
 

@@ -15,7 +15,7 @@ use super::{Closer, Stage, StageError, StepOutcome};
 /// Minimum time that the platform retries before it excludes a province, regardless of the wall clock. After its own
 /// outage it must not treat the first failed request as a province being down.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
-/// Limits on a peer's report that prevent overflow: the number of rows, and the fen or entry count in each.
+/// Limits on a peer's report that prevent overflow: the number of rows, and the total of its fen and entry counts.
 const ROWS_MAX: usize = 16_384;
 const FIGURE_MAX: u64 = 100_000_000_000_000;
 
@@ -37,14 +37,18 @@ impl ProvinceReport {
 
     fn is_valid(&self, province: ProvinceId) -> bool {
         let pairs = &self.report.pairs;
+        // The netting adds rows up, and the other province would refuse a position beyond the limit.
+        let figures = pairs.iter().flat_map(|(.., sums)| {
+            let amounts =
+                [sums.due_to, sums.due_from, sums.late_debts, sums.late_claims, sums.inbound.sum, sums.outbound.sum];
+            amounts
+                .map(|amount| amount.as_fen().unsigned_abs())
+                .into_iter()
+                .chain([sums.inbound.count, sums.outbound.count])
+        });
         self.report.province == province
             && pairs.len() <= ROWS_MAX
-            // Repeated rows would add up to a position that the other province refuses.
-            && pairs.iter().map(|(peer, day, _)| (peer, day)).is_sorted_by(|one, next| one < next)
-            && pairs.iter().all(|(.., sums)| {
-                [sums.due_to, sums.due_from, sums.late_debts, sums.late_claims, sums.inbound.sum, sums.outbound.sum].into_iter().all(is_within_limit)
-                    && sums.inbound.count.max(sums.outbound.count) <= FIGURE_MAX
-            })
+            && figures.fold(0, u64::saturating_add) <= FIGURE_MAX
     }
 }
 
@@ -150,22 +154,14 @@ mod tests {
 
     use super::*;
 
-    const DAY: BusinessDay = BusinessDay(1);
-
-    fn province(code: u8) -> ProvinceId {
-        ProvinceId::new(code).expect("a province")
-    }
-
-    /// Returns a report that claims one fen from each of `debtors`.
-    fn report(code: u8, debtors: &[u8]) -> ProvinceReport {
-        let claim = PairDay { due_from: Money::fen(1), ..PairDay::default() };
-        let pairs = debtors.iter().map(|debtor| (province(*debtor), DAY, claim)).collect();
-        ProvinceReport { report: PositionReport { province: province(code), is_ready: true, pairs }, is_cut: true }
-    }
-
     #[test]
-    fn report_with_a_repeated_row_is_invalid() {
-        assert!(report(51, &[11, 44]).is_valid(province(51)));
-        assert!(!report(51, &[44, 44]).is_valid(province(51)));
+    fn report_whose_rows_add_up_beyond_the_limit_is_invalid() {
+        let province = ProvinceId::new(51).unwrap();
+        let claim = PairDay { due_from: Money::fen(FIGURE_MAX.cast_signed()), ..PairDay::default() };
+        for (rows, is_valid) in [(1, true), (2, false)] {
+            let pairs = vec![(ProvinceId::NATIONAL, BusinessDay(1), claim); rows];
+            let report = PositionReport { province, is_ready: true, pairs };
+            assert_eq!(ProvinceReport { report, is_cut: true }.is_valid(province), is_valid);
+        }
     }
 }
