@@ -17,6 +17,7 @@ pub(crate) mod password_check;
 pub(crate) mod payer;
 pub mod policy;
 pub(crate) mod real_name;
+pub(crate) mod resolve_transfer;
 pub(crate) mod sign_out;
 pub(crate) mod sms_code;
 pub mod transfer;

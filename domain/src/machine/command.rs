@@ -47,6 +47,7 @@ pub use crate::accounts::opening_code::OpenAccountByCode;
 pub use crate::accounts::password_check::{CheckPassword, CountReplay};
 pub use crate::accounts::policy::Policy;
 pub use crate::accounts::real_name::RecordTier;
+pub use crate::accounts::resolve_transfer::ResolveTransfer;
 pub use crate::accounts::sign_out::RevokeSessions;
 pub use crate::accounts::sms_code::SmsCode;
 pub use crate::accounts::transfer_money::{CreditTransfer, RecordTransferCredit, TransferOrder};
@@ -451,6 +452,7 @@ commands! {
     plain SetNationalKey(NationalKey) => crate::compliance::persons::national::set_key;
     plain AssignNationalCodes(Box<AssignNationalCodes>) => crate::compliance::persons::national::assign_codes;
     plain ReserveUpload(ReserveUpload) => crate::quotas::uploads::reserve_upload;
+    staff ResolveTransfer(ResolveTransfer) => accounts::resolve_transfer::resolve_transfer;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -438,7 +438,7 @@ impl Runner {
             "binding-request" | "refuse-binding-request" => self.binding_request_command(step)?,
             "key" | "revoke-key" => self.sp_key_command(step)?,
             "upp-pay" | "upp-reverse" | "upp-refund" | "upp-confirm" => self.upp_command(step)?,
-            "transfer" | "credit-transfer" | "record-transfer" => self.transfer_command(step)?,
+            "transfer" | "credit-transfer" | "record-transfer" | "resolve-transfer" => self.transfer_command(step)?,
             "fund-pool" | "award" | "approve" | "reject" | "credit-award" | "record-award" | "award-policy" => {
                 self.award_command(step)?
             }

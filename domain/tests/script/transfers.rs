@@ -3,6 +3,7 @@
 //! ```text
 //! transfer t1 payer=alice payee=bob payee_home=51 amount=10.00
 //! record-transfer t1 payee_not_found        the other province's response
+//! resolve-transfer t1 credited|returned     the decision of finance staff
 //! credit-transfer t2 payee=alice from=51 amount=10.00
 //! see-transfer t1 status=returned policy=2
 //! ```
@@ -42,6 +43,10 @@ impl Runner {
                     epoch: self.epoch(step)?,
                 })
             }
+            "resolve-transfer" => Command::ResolveTransfer(command::ResolveTransfer {
+                transfer: *self.transfers.get(&name).ok_or("no transfer has this name")?,
+                is_credited: step.name(1)? == "credited",
+            }),
             _ => {
                 let unknown = TransferId::issue(LogTime(START.0 - 1), self.state.province(), 1);
                 let transfer = self.transfers.get(&name).copied().unwrap_or(unknown);

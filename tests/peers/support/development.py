@@ -23,6 +23,7 @@ TOKENS = [
     (r"\w+ /v1/(incident-refunds|approvals/.*/orders)$", "dev-service"),
     (r"POST /v1/disputes/.*/decision$", "dev-supervisor"),
     (r"\w+ /v1/(disputes\b|orders/.*/disputes$)", "dev-service"),
+    (r"POST /v1/transfers/.*/resolution$", "dev-finance"),
     (r"POST /v1/.*/review$", "dev-reviewer-2"),
     (r"POST /v1/approvals/.*/decision$", "dev-finance-2"),
     (r"\w+ /v1/policy-file\b", "dev-operator"),

@@ -14,7 +14,6 @@ use crate::accounting::clearing::{ClearingEntry, Detail, Sums, Tally};
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::days::close::RecordDayCheck;
 use crate::accounting::days::{Check, CheckInputs, Day, DayLoss, DayReport, client_money};
-use crate::accounts::transfer::TransferStatus;
 use crate::base::ids::RailName;
 use crate::base::time::BusinessDay;
 use crate::ledger::LedgerAccount;
@@ -264,7 +263,8 @@ fn evaluate(number: u8, compared: impl IntoIterator<Item = Comparison>) -> Check
     Check { number, ok: failed.is_empty(), books, other, detail: named.join("; ") }
 }
 
-/// K9: finds holds, calls and transfers that should have expired before the end of the day but are still open.
+/// K9: finds holds and calls that should have expired before the end of the day but are still open. Transfers do not
+/// count, because another province could then stop the close by its silence.
 fn overdue(state: &State, row: &Day) -> Check {
     let end = row.cut.day.next().start();
     let holds =
@@ -278,10 +278,6 @@ fn overdue(state: &State, row: &Day) -> Check {
             .call(call)
             .filter(|call| call.deadline.plus_ms(rail.profile().response_timeout_ms) < end)
             .map(|_| call.to_string()),
-        Effect::CreditTransfer { transfer, .. } => {
-            let row = state.transfer(transfer).filter(|row| row.status == TransferStatus::Crediting)?;
-            (row.at.plus_ms(state.policy.retention_ms) < end).then(|| transfer.to_string())
-        }
         _ => None,
     });
     let all: Vec<_> = holds.chain(others).collect();

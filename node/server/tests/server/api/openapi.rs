@@ -445,6 +445,7 @@ async fn sample_requests_pass_validation() {
         let letter = match path.split('/').nth(2).unwrap_or_default() {
             "accounts" => 'A',
             "orders" => 'O',
+            "transfers" => 'T',
             "disputes" => 'E',
             "products" => 'G',
             "sps" => 'S',

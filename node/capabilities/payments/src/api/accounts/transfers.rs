@@ -5,16 +5,25 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
+use mpss_api::submit::submit;
 use mpss_client::{TransferRequest, TransferResponse};
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::{Outcome, Refusal, Transfer, TransferId, TransferStatus};
+use mpss_domain::command::ResolveTransfer;
+use mpss_domain::{Command, Outcome, Refusal, Transfer, TransferId, TransferStatus};
+use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(create, AccountUse), route!(show, SubscriberRead).forward_by_id::<TransferId>().delegated()]
+    vec![
+        route!(create, AccountUse),
+        route!(show, SubscriberRead).forward_by_id::<TransferId>().delegated(),
+        route!(resolve, TransferResolve).forward_by_id::<TransferId>(),
+    ]
 }
 
 /// Returns `transfer` as it was after log entry `index`.
@@ -89,4 +98,28 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let read = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, state.index()));
     let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::TransferNotFound).for_path_resource())?))
+}
+
+/// The outcome of a transfer that the payee's province does not answer.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct TransferResolution {
+    /// `true` if the payee has the money; `false` returns it to the payer.
+    credited: bool,
+}
+
+/// Resolve an unanswered transfer (处理未应答转账).
+///
+/// Possible after seven days. First ask the staff of the payee's province whether it has credited the transfer.
+#[utoipa::path(
+    post, path = "/v1/transfers/{id}/resolution", tag = "transfers", operation_id = "resolve_transfer",
+    params(("id" = values::TransferId, Path, description = "The transfer", example = "T20260101120000000-44-00001")),
+    request_body = TransferResolution,
+    responses((status = 200, description = "Completed or returned", body = OperationResult)),
+)]
+async fn resolve(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let input: TransferResolution = call.json()?;
+    let command = Command::ResolveTransfer(ResolveTransfer { transfer: call.id()?, is_credited: input.credited });
+    submit(&api, call.request(key, &input), command, None).await
 }
