@@ -3,14 +3,15 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::accounts::transfer::TransferStatus;
+use crate::accounts::transfer::{Transfer, TransferStatus};
 use crate::accounts::transfer_money::{RecordTransferCredit, record_transfer_credit};
 use crate::base::ids::TransferId;
 use crate::base::refusal::Refusal;
-use crate::base::time::DAY_MS;
+use crate::base::time::{DAY_MS, LogTime};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
+use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 
 /// The time for which only the payee's province can end a transfer, in ms.
@@ -44,4 +45,13 @@ pub(crate) fn resolve_transfer(state: &mut State, command: &ResolveTransfer) -> 
     }
     let result = if command.is_credited { Ok(()) } else { Err(Refusal::Unresolved) };
     record_transfer_credit(state, &RecordTransferCredit { transfer: command.transfer, result }).map(|_| Outcome::Done)
+}
+
+/// Returns the transfers that staff can resolve at `now`, oldest first, each with the time since which they can.
+pub(crate) fn overdue_transfers(state: &State, now: LogTime) -> impl Iterator<Item = (&Transfer, LogTime)> {
+    let rows = state.outbox.effects.iter().map(|(_, row)| (&row.effect, row.at.plus_ms(RESPONSE_PERIOD_MS)));
+    rows.take_while(move |(_, due)| *due <= now).filter_map(|(effect, due)| match effect {
+        Effect::CreditTransfer { transfer, .. } => Some((state.transfer(*transfer)?, due)),
+        _ => None,
+    })
 }

@@ -126,6 +126,7 @@ alarms! {
     PolicyAnnounced "policy_announced" Major 10 any "全国策略即将生效" "National policy announced";
     BlocklistAnnounced "blocklist_announced" Major 10 any "全国黑名单条目即将生效" "National blocklist entries announced";
     QuotaNearLimit "quota_near_limit" Minor 10 any "配额即将用尽" "Quota nearly used up";
+    TransferUnanswered "transfer_unanswered" Major 10 any "跨省转账长期未应答" "Transfer unanswered";
 }
 
 impl AlarmCode {

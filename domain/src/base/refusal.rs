@@ -1037,7 +1037,7 @@ refusals! {
     PhoneNotProven = 14904 "phone_not_proven" retry "更换号码后，请先用新号码发送短信“GM 旧密码 新密码”修改支付密码"
         "The number has changed. First change the payment password by SMS from the new number: PASSWORD old new.";
     /// The transfer is final, or the payee's province still has time to respond.
-    TransferNotOverdue = 14905 "transfer_not_overdue" retry "仅可人工处理对方省满7天仍未应答的转账"
+    TransferNotOverdue = 14905 "transfer_not_overdue" never "仅可人工处理对方省满7天仍未应答的转账"
         "Only a transfer that the payee's province has not answered for seven days can be resolved.";
 }
 

@@ -9,6 +9,7 @@ use crate::accounting::days::custody::Custody;
 use crate::accounting::exposure;
 use crate::accounting::reconciliation::bank_statements::BalanceStatus;
 use crate::accounting::reconciliation::coverage;
+use crate::accounts::resolve_transfer::overdue_transfers;
 use crate::alarms::{Alarm, AlarmCode};
 use crate::base::ids::IssuedId;
 use crate::base::money::Money;
@@ -125,6 +126,9 @@ impl State {
             held.entry(row.sp).or_insert((Money::ZERO, row.refund.issued_at())).0 += row.amount;
         }
         add(AlarmCode::RefundHeld, &mut held.into_iter().map(|(sp, (sum, since))| (format!("sp:{sp}: {sum}"), since)));
+        let mut unanswered = overdue_transfers(self, now)
+            .map(|(row, since)| (format!("{}: {} province:{}", row.id, row.amount, row.payee_home), since));
+        add(AlarmCode::TransferUnanswered, &mut unanswered);
         // Only the latest statement matters: an earlier shortfall either persists in it or is resolved.
         let short = self.custody_shortfall();
         add(

@@ -69,7 +69,7 @@ fn page_of(console: &Console<'_>, code: AlarmCode) -> Option<&'static str> {
         CdrReceiptMissing | CdrFileDiffers if console.request.can(Permission::CdrRead) => CDR_FILES,
         SuspenseOld => SUSPENSE,
         ReturnWithoutReceipt => CASH,
-        CollectionOverdue | CollectionHeld | RefundHeld => ALARMS,
+        CollectionOverdue | CollectionHeld | RefundHeld | TransferUnanswered => ALARMS,
         SpOwes | ExposureHigh | SettlementLate | PayoutsHeld => SETTLEMENTS,
         CloseFailed | ClearingDiffers => DAYS,
         CustodyShort | CustodyDebitUnexplained | CustodyStatementGap => CUSTODY,

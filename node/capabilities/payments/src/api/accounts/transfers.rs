@@ -104,7 +104,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 #[derive(Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct TransferResolution {
-    /// `true` if the payee has the money; `false` returns it to the payer.
+    /// Whether the payee has the money. If not, it returns to the payer.
     credited: bool,
 }
 
