@@ -60,7 +60,10 @@ impl SmsContent {
             }
             Self::AccountUnfrozen { kind } => format!("您的{}已解冻，可以正常使用。", kind_zh(*kind)),
             Self::PasswordLocked { until } => {
-                format!("支付密码连续输入错误，已被锁定至{}。如非本人操作，请立即联系客服。", time_zh(*until))
+                format!(
+                    "支付密码连续输入错误，已被锁定至{}。如非本人操作，可回复“DJ 密码”冻结并联系客服。",
+                    time_zh(*until)
+                )
             }
             Self::ToppedUp { amount, balance } => format!("充值{amount}元成功，当前可用余额{balance}元。"),
             Self::Debited { order, title, amount, balance } => {
@@ -263,7 +266,7 @@ impl SmsContent {
             Self::PasswordLocked { until } => {
                 let until = time_en(*until);
                 format!(
-                    "Too many wrong payment passwords: locked until {until}. If this was not you, call customer service now."
+                    "Too many wrong payment passwords: locked until {until}. Not you? Reply FREEZE and your password, and call customer service."
                 )
             }
             Self::ToppedUp { amount, balance } => format!("{amount} yuan topped up. Available: {balance} yuan."),

@@ -188,8 +188,8 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
         ),
         (
             SmsContent::PasswordLocked { until: midnight },
-            "支付密码连续输入错误，已被锁定至2026年11月24日00:00。如非本人操作，请立即联系客服。",
-            "Too many wrong payment passwords: locked until 2026-11-24 00:00. If this was not you, call customer service now.",
+            "支付密码连续输入错误，已被锁定至2026年11月24日00:00。如非本人操作，可回复“DJ 密码”冻结并联系客服。",
+            "Too many wrong payment passwords: locked until 2026-11-24 00:00. Not you? Reply FREEZE and your password, and call customer service.",
         ),
         (
             SmsContent::ToppedUp { amount, balance },
