@@ -219,7 +219,7 @@ permissions! {
     DisputeRead "dispute.read" [Service1, Service2, Finance, Auditor, Sp, Compliance] => [] [Subscriber] [AuditedRead] "查询争议" "Read disputes";
     DisputeOpen "dispute.open" [Service1, Service2] => [] [Subscriber] [] "发起争议" "Open a dispute about an order";
     DisputeAnswer "dispute.answer" [Service1, Service2, Sp] => [] [Subscriber] [] "争议举证与申诉" "Answer a dispute, add evidence or appeal";
-    DisputeDecide "dispute.decide" [Service2] => [Service2] [] [FromThreshold, UsersOnly] "裁定争议" "Decide a dispute (approval from a threshold)";
+    DisputeDecide "dispute.decide" [Service2] => [Service2] [] [FromThreshold, UsersOnly] "裁定争议" "Decide a dispute";
 
     CorporateRead "corporate.read" [Reviewer, Finance, Auditor, Service1, Service2, Corporate] => [] [] [] "查看集团客户" "Read corporate customers, payer accounts, products and collections";
     CorporateAdmit "corporate.admit" [Reviewer] => [Finance] [] [] "集团客户开户" "Admit a corporate customer";

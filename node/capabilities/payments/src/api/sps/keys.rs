@@ -124,7 +124,7 @@ fn material(
 
 /// Add a signing key of an SP.
 ///
-/// The SP's existing keys remain valid. Called by the operator.
+/// The SP's existing keys remain valid.
 #[utoipa::path(
     post, path = "/v1/sps/{id}/keys", tag = "catalogue", operation_id = "set_sp_key",
     params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
