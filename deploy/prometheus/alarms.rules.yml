@@ -177,3 +177,6 @@ groups:
       - alert: quota_near_limit
         expr: max by (province, object, severity) (mpss_alarm{name="quota_near_limit"})
         annotations: {summary: 'Quota nearly used up', summary_zh: '配额即将用尽', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/quota_near_limit'}
+      - alert: transfer_unanswered
+        expr: max by (province, object, severity) (mpss_alarm{name="transfer_unanswered"})
+        annotations: {summary: 'Transfer unanswered', summary_zh: '跨省转账长期未应答', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/transfer_unanswered'}

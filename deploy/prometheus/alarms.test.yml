@@ -350,3 +350,9 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: quota_near_limit, exp_alerts: [{exp_labels: {province: '44', object: x, severity: minor}, exp_annotations: {summary: 'Quota nearly used up', summary_zh: '配额即将用尽', runbook_url: 'https://c/alarms/runbooks/quota_near_limit'}}]}
       - {eval_time: 3m, alertname: quota_near_limit}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="transfer_unanswered",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="transfer_unanswered",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: transfer_unanswered, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Transfer unanswered', summary_zh: '跨省转账长期未应答', runbook_url: 'https://c/alarms/runbooks/transfer_unanswered'}}]}
+      - {eval_time: 3m, alertname: transfer_unanswered}
