@@ -25,8 +25,8 @@ pub(crate) const KEYS: &[Key] = &[
 /// Digits of an SP's number at the ISAG.
 pub(crate) const NUMBER_DIGITS: usize = 8;
 
-/// Minimum length of a secret for the ISAG's digests, in characters: 128 bits in Base64. All callers behind an ISAG have
-/// its address, so a limit on guesses would lock out the secret's owner.
+/// Minimum length of a secret for the ISAG's digests, in characters: 128 bits in Base64. All callers behind an ISAG
+/// have its address, so a limit on guesses would lock out the secret's owner.
 pub const ISAG_SECRET_CHARS_MIN: usize = 22;
 
 /// The Parlay X interface for SPs that connect through the ISAG.
