@@ -156,7 +156,7 @@ mod tests {
 
     #[test]
     fn report_whose_rows_add_up_beyond_the_limit_is_invalid() {
-        let province = ProvinceId::new(51).unwrap();
+        let province = ProvinceId::new(51).expect("a province");
         let claim = PairDay { due_from: Money::fen(FIGURE_MAX.cast_signed()), ..PairDay::default() };
         for (rows, is_valid) in [(1, true), (2, false)] {
             let pairs = vec![(ProvinceId::NATIONAL, BusinessDay(1), claim); rows];
