@@ -232,7 +232,7 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
         }),
         ("append responses", body(&[AppendResponse::Success, AppendResponse::Partial(Some(row_id(8)))])),
         ("append refused", body(&[AppendResponse::Conflict, AppendResponse::HigherVote(vote())])),
-        ("vote", body(&VoteRequestMessage { vote: vote(), last: Some(row_id(7)), transfer: false })),
+        ("vote", body(&VoteRequestMessage { vote: vote(), last: Some(row_id(7)), transfer_from: None })),
         ("vote response", body(&VoteResponseMessage { vote: vote(), granted: true, last: None })),
         ("chunk", body(&chunk)),
         ("chunk responses", body(&[ChunkResponse::Continue, ChunkResponse::Restart, ChunkResponse::Installed(vote())])),

@@ -24,7 +24,7 @@ use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::SnapshotStore;
 use crate::stored::{SnapshotHead, StoredMembershipRow};
 use crate::supported_versions::SupportedVersions;
-use crate::types::{RaftLeader, RaftLogId, RaftPayload, Replies, SnapshotMeta, StoredMembership, Types};
+use crate::types::{RaftLogId, RaftPayload, RaftSnapshot, Replies, SnapshotMeta, StoredMembership, Types};
 
 /// State shared between the state machine and its readers.
 pub(crate) struct Shared {
@@ -287,9 +287,7 @@ impl RaftStateMachine<Types> for Machine {
         Ok(())
     }
 
-    async fn get_current_snapshot(
-        &mut self,
-    ) -> Result<Option<Snapshot<RaftLeader, u64, crate::Member, SnapshotFile>>, io::Error> {
+    async fn get_current_snapshot(&mut self) -> Result<Option<RaftSnapshot<SnapshotFile>>, io::Error> {
         Ok(self.snapshots.current().map(as_raft))
     }
 }
@@ -299,7 +297,7 @@ fn ended() -> io::Error {
 }
 
 /// Converts a snapshot file to openraft's type.
-pub(crate) fn as_raft(snapshot: SnapshotFile) -> Snapshot<RaftLeader, u64, crate::Member, SnapshotFile> {
+pub(crate) fn as_raft(snapshot: SnapshotFile) -> RaftSnapshot<SnapshotFile> {
     let meta = SnapshotMeta {
         last_log_id: snapshot.head.last_log_id.map(Into::into),
         last_membership: snapshot.head.membership.to_raft().expect("checked when the head was read or written"),
@@ -325,7 +323,7 @@ pub(crate) struct Builder {
 impl RaftSnapshotBuilder<Types> for Builder {
     type SnapshotData = SnapshotFile;
 
-    async fn build_snapshot(&mut self) -> Result<Snapshot<RaftLeader, u64, crate::Member, SnapshotFile>, io::Error> {
+    async fn build_snapshot(&mut self) -> Result<RaftSnapshot<SnapshotFile>, io::Error> {
         let (Some(state), Some(flush)) = (self.state.take(), self.flush.take()) else {
             return Err(io::Error::other("a snapshot is built once"));
         };

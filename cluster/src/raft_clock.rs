@@ -1,9 +1,8 @@
 //! The clock of openraft's timers, which runs slower while the links between replicas are slow.
 //!
-//! openraft's timeouts are fixed at startup. It drops a heartbeat response that takes longer than the heartbeat
-//! interval and a vote that takes longer than the minimum election timeout, and it accepts no write once a round trip
-//! exceeds the leader's lease. Slowing its clock stretches all timers alike. Safety does not depend on the rate,
-//! because reads never rely on the lease.
+//! openraft's timeouts are fixed at startup, and it accepts no write once a round trip exceeds the leader's lease.
+//! Slowing its clock stretches all timers alike. Safety does not depend on the rate, because reads never
+//! rely on the lease.
 
 use std::time::Duration;
 

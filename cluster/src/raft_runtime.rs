@@ -155,6 +155,14 @@ impl openraft::Instant for RaftInstant {
     fn now() -> Self {
         Self(with_clock(RaftClock::now))
     }
+
+    fn checked_add(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_add(duration).map(Self)
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_sub(duration).map(Self)
+    }
 }
 
 impl Add<Duration> for RaftInstant {
@@ -281,7 +289,7 @@ impl AsyncRuntime for NodeRuntime {
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
-        tokio::time::timeout(with_clock(|clock| clock.request_timeout(duration)), future)
+        tokio::time::timeout(duration, future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(deadline: Self::Instant, future: F) -> Self::Timeout<R, F> {
@@ -335,7 +343,7 @@ mod tests {
 
     #[test]
     fn openraft_accepts_the_runtime() {
-        openraft_rt::testing::Suite::<NodeRuntime>::test_all();
+        openraft::rt::testing::Suite::<NodeRuntime>::test_all();
     }
 
     struct CountingSpawner {

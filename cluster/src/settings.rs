@@ -6,9 +6,6 @@ use openraft::{Config, SnapshotPolicy};
 use crate::errors::StartError;
 use crate::options::ReplicaOptions;
 
-/// Lag, in entries, at which a follower gets a snapshot although the log is available; effectively never. A follower
-/// that needs purged entries gets one regardless.
-const LAG_ENTRIES: u64 = 1 << 40;
 /// Capacity of the channels to openraft's core; the next constant is that of the channel to the state machine.
 const API_CHANNEL: u64 = 4_096;
 const STATE_MACHINE_CHANNEL: u64 = 256;
@@ -46,13 +43,12 @@ pub(crate) fn raft_config(options: &ReplicaOptions, is_suspect: bool) -> Result<
         snapshot_policy: SnapshotPolicy::Never,
         // The maintenance task purges by size.
         max_in_snapshot_log_to_keep: u64::MAX,
-        replication_lag_threshold: LAG_ENTRIES,
         max_payload_entries: crate::network::wire::APPEND_ENTRIES_MAX as u64,
         max_append_entries: Some(APPEND_ENTRIES_MAX),
         api_channel_size: Some(API_CHANNEL),
         notification_channel_size: Some(API_CHANNEL),
         state_machine_channel_size: Some(STATE_MACHINE_CHANNEL),
-        backoff: format!("{0}ms {0}ms {1}ms ...{2}ms", heartbeat / 2 + 1, heartbeat, election_max),
+        backoff: Some(format!("{0}ms {0}ms {1}ms ...{2}ms", heartbeat / 2 + 1, heartbeat, election_max)),
         install_snapshot_timeout: election_max.saturating_mul(30),
         ..Config::default()
     };
@@ -80,7 +76,6 @@ mod tests {
         assert_eq!(config.enable_pre_vote, Some(true));
         assert_eq!(config.snapshot_policy, SnapshotPolicy::Never);
         assert!(config.heartbeat_interval < config.election_timeout_min / 2);
-        assert!(config.replication_lag_threshold > 1 << 32);
         assert_eq!(config.max_in_snapshot_log_to_keep, u64::MAX);
         assert!(config.api_channel_size.is_some_and(|size| size <= 4_096));
         assert!(config.notification_channel_size.is_some_and(|size| size <= 4_096));

@@ -25,11 +25,12 @@ openraft::declare_raft_types!(
 pub(crate) type RaftLeader = LeaderId<u64, u64>;
 pub(crate) type RaftLogId = LogId<RaftLeader>;
 pub(crate) type RaftVote = Vote<RaftLeader>;
-pub(crate) type RaftPayload = EntryPayload<Payload, u64, Member>;
+pub(crate) type RaftPayload = EntryPayload<Payload, RaftMembership>;
 pub(crate) type RaftEntry = openraft::Entry<RaftLeader, RaftPayload>;
 pub(crate) type RaftMembership = openraft::Membership<u64, Member>;
-pub(crate) type StoredMembership = openraft::StoredMembership<RaftLeader, u64, Member>;
-pub(crate) type SnapshotMeta = openraft::SnapshotMeta<RaftLeader, u64, Member>;
+pub(crate) type StoredMembership = openraft::StoredMembership<RaftLeader, RaftMembership>;
+pub(crate) type SnapshotMeta = openraft::SnapshotMeta<RaftLeader, RaftMembership>;
+pub(crate) type RaftSnapshot<D> = openraft::Snapshot<RaftLeader, RaftMembership, D>;
 
 /// The commands of one log entry, encoded once by the proposer and shared by the log, the network and the state
 /// machine.

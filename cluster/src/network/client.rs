@@ -13,10 +13,10 @@ use mpss_runtime::BoxFuture;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::RPCOption;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
-use openraft::{AnyError, OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2, Snapshot};
+use openraft::{AnyError, OptionalSend, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 
 use super::link::{Link, LinkError};
 use super::wire::{
@@ -26,7 +26,7 @@ use super::wire::{
 use crate::Member;
 use crate::codec;
 use crate::snapshot::file::{self, SnapshotFile};
-use crate::types::{RaftLeader, RaftLogId, RaftVote, Types};
+use crate::types::{RaftLogId, RaftSnapshot, RaftVote, Types};
 
 /// Maximum number of appends in flight to one replica.
 const APPENDS_IN_FLIGHT_MAX: usize = 32;
@@ -83,7 +83,7 @@ impl Client {
         &self,
         rpc: &AppendEntriesRequest<Types>,
         option: &RPCOption,
-    ) -> BoxFuture<'static, Result<AppendEntriesResponse<Types>, RPCError<Types>>> {
+    ) -> BoxFuture<'static, Result<AppendResult<Types>, RPCError<Types>>> {
         let deadline = if rpc.entries.is_empty() { option.soft_ttl() } else { self.append_timeout };
         if self.link.appends_paused.load(Ordering::Relaxed) {
             let error =
@@ -99,12 +99,17 @@ impl Client {
         );
         let pending = self.link.send::<AppendResponse>(self.target, &self.member, request, deadline);
         let (from, target) = (self.link.node, self.target);
+        let previous = rpc.prev_log_id;
+        let last = last_log_id(rpc);
         Box::pin(async move {
             match pending.await {
-                Ok(AppendResponse::Success) => Ok(AppendEntriesResponse::Success),
-                Ok(AppendResponse::Partial(last)) => Ok(AppendEntriesResponse::PartialSuccess(last.map(Into::into))),
-                Ok(AppendResponse::Conflict) => Ok(AppendEntriesResponse::Conflict),
-                Ok(AppendResponse::HigherVote(vote)) => Ok(AppendEntriesResponse::HigherVote(vote.into())),
+                Ok(AppendResponse::Success) => Ok(Ok(last)),
+                Ok(AppendResponse::Partial(accepted)) => Ok(Ok(accepted.map(Into::into))),
+                Ok(AppendResponse::Conflict) => match previous {
+                    Some(log_id) => Ok(Err(AppendError::Conflict { log_id, hint: None })),
+                    None => Err(NetworkError::new(&AnyError::error("a conflict at the start of the log")).into()),
+                },
+                Ok(AppendResponse::HigherVote(vote)) => Ok(Err(AppendError::HigherVote(vote.into()))),
                 Err(error) => Err(rpc_error(error, from, target, RPCTypes::AppendEntries, deadline)),
             }
         })
@@ -119,7 +124,7 @@ impl Client {
         let request = VoteRequestMessage {
             vote: (&rpc.vote).into(),
             last: rpc.last_log_id.map(Into::into),
-            transfer: rpc.leadership_transfer,
+            transfer_from: rpc.leadership_transfer_from.as_ref().map(Into::into),
         };
         let deadline = option.soft_ttl();
         if !self.link.incarnations.wait_confirmed_by(self.target, deadline).await {
@@ -178,6 +183,11 @@ impl Client {
     }
 }
 
+/// Returns the id up to which the receiver's log matches once it has accepted the whole request.
+pub(super) fn last_log_id(rpc: &AppendEntriesRequest<Types>) -> Option<RaftLogId> {
+    rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id)
+}
+
 fn rpc_error(error: LinkError, from: u64, target: u64, action: RPCTypes, timeout: Duration) -> RPCError<Types> {
     match error {
         LinkError::Unreachable(_) | LinkError::Refused(_) => RPCError::Unreachable(Unreachable::new(&error)),
@@ -192,7 +202,7 @@ impl RaftNetworkV2<Types> for Client {
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         self.append(&rpc, &option).await
     }
 
@@ -202,7 +212,7 @@ impl RaftNetworkV2<Types> for Client {
         option: RPCOption,
     ) -> openraft::base::BoxFuture<
         's,
-        Result<openraft::base::BoxStream<'s, Result<StreamAppendResult<Types>, RPCError<Types>>>, RPCError<Types>>,
+        Result<openraft::base::BoxStream<'s, Result<AppendResult<Types>, RPCError<Types>>>, RPCError<Types>>,
     >
     where
         S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
@@ -232,7 +242,7 @@ impl RaftNetworkV2<Types> for Client {
     async fn full_snapshot(
         &mut self,
         vote: RaftVote,
-        snapshot: Snapshot<RaftLeader, u64, Member, SnapshotFile>,
+        snapshot: RaftSnapshot<SnapshotFile>,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
@@ -285,9 +295,8 @@ impl RaftNetworkV2<Types> for Client {
 
 /// An append that awaits its response.
 struct PendingAppend {
-    previous: Option<RaftLogId>,
     last: Option<RaftLogId>,
-    pending: BoxFuture<'static, Result<AppendEntriesResponse<Types>, RPCError<Types>>>,
+    pending: BoxFuture<'static, Result<AppendResult<Types>, RPCError<Types>>>,
 }
 
 /// Pipeline of appends whose responses are yielded in order.
@@ -306,7 +315,7 @@ impl<S> Stream for AppendStream<'_, S>
 where
     S: Stream<Item = AppendEntriesRequest<Types>> + OptionalSend + Unpin + 'static,
 {
-    type Item = Result<StreamAppendResult<Types>, RPCError<Types>>;
+    type Item = Result<AppendResult<Types>, RPCError<Types>>;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = &mut *self;
@@ -318,9 +327,9 @@ where
         {
             match input.poll_next_unpin(context) {
                 Poll::Ready(Some(rpc)) => {
-                    let last = rpc.entries.last().map(|entry| entry.log_id).or(rpc.prev_log_id);
+                    let last = last_log_id(&rpc);
                     let pending = this.client.append(&rpc, &this.option);
-                    this.in_flight.push_back(PendingAppend { previous: rpc.prev_log_id, last, pending });
+                    this.in_flight.push_back(PendingAppend { last, pending });
                 }
                 Poll::Ready(None) => this.input = None,
                 Poll::Pending => break,
@@ -331,24 +340,8 @@ where
         };
         let response = std::task::ready!(oldest.pending.poll_unpin(context));
         let oldest = this.in_flight.pop_front().expect("it was at the front");
-        let item = match response {
-            Err(error) => {
-                this.ended = true;
-                Err(error)
-            }
-            Ok(AppendEntriesResponse::Conflict) if oldest.previous.is_none() => {
-                // Nothing can conflict with the start of the log.
-                this.ended = true;
-                Err(RPCError::Network(NetworkError::new(&AnyError::error("a conflict at the start of the log"))))
-            }
-            Ok(response) => {
-                // Anything but full success invalidates the rest of the pipeline.
-                let partial = matches!(&response, AppendEntriesResponse::PartialSuccess(last) if *last != oldest.last);
-                let result = response.into_stream_result(oldest.previous, oldest.last);
-                this.ended = partial || result.is_err();
-                Ok(result)
-            }
-        };
-        Poll::Ready(Some(item))
+        // Anything but full success invalidates the rest of the pipeline.
+        this.ended = !matches!(&response, Ok(Ok(accepted)) if *accepted == oldest.last);
+        Poll::Ready(Some(response))
     }
 }

@@ -11,11 +11,12 @@ use mpss_mutants::{Mutant, is_planted, mutant};
 use mpss_runtime::{BoxFuture, Clock, Handler, NodeName};
 use openraft::ReadPolicy;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, TransferLeaderError, TransferLeaderRequest, VoteRequest,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderError, TransferLeaderRequest, VoteRequest,
 };
 use serde::Serialize;
 use tokio::sync::watch;
 
+use super::client::last_log_id;
 use super::link::Link;
 use super::wire::{
     self, AppendResponse, ChunkHead, ChunkResponse, ClockResponse, CurrentIncarnationResponse, DigestRequest,
@@ -234,6 +235,7 @@ impl Service {
                     entries,
                     leader_commit: head.committed.map(Into::into),
                 };
+                let last = last_log_id(&rpc);
                 let raft = self.raft.clone();
                 // Polling once here, outside tokio's budget, enqueues the request in openraft in order of arrival.
                 let mut appended: BoxFuture<'static, _> =
@@ -244,7 +246,7 @@ impl Service {
                         Some(result) => result,
                         None => appended.await,
                     };
-                    this.reply(&result.map_err(|_| Refusal::Stopped).map(append_response))
+                    this.reply(&result.map_err(|_| Refusal::Stopped).map(|response| append_response(response, last)))
                 })
             }
             Kind::Vote | Kind::PreVote => {
@@ -377,7 +379,7 @@ impl Service {
         let rpc = VoteRequest {
             vote: query.vote.into(),
             last_log_id: query.last.map(Into::into),
-            leadership_transfer: query.transfer,
+            leadership_transfer_from: query.transfer_from.map(Into::into),
         };
         let response = if pre { self.raft.pre_vote(rpc).await } else { self.raft.vote(rpc).await };
         let response = response.map_err(|_| Refusal::Stopped)?;
@@ -436,9 +438,9 @@ impl Service {
         let end = snapshot.head.last_log_id.map(RaftLogId::from);
         let offer = AppendEntriesRequest { vote, prev_log_id: end, entries: Vec::new(), leader_commit: end };
         match self.raft.append_entries(offer).await.map_err(|_| Refusal::Stopped)? {
-            AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_) => Ok(vote),
-            AppendEntriesResponse::HigherVote(higher) => Ok(higher),
-            AppendEntriesResponse::Conflict => {
+            Ok(_) => Ok(vote),
+            Err(AppendError::HigherVote(higher)) => Ok(higher),
+            Err(AppendError::Conflict { .. }) => {
                 let installed = self.raft.install_full_snapshot(vote, machine::as_raft(snapshot)).await;
                 Ok(installed.map_err(|_| Refusal::Stopped)?.vote)
             }
@@ -517,12 +519,12 @@ impl Service {
     }
 }
 
-fn append_response(response: AppendEntriesResponse<crate::types::Types>) -> AppendResponse {
+fn append_response(response: AppendResult<crate::types::Types>, last: Option<RaftLogId>) -> AppendResponse {
     match response {
-        AppendEntriesResponse::Success => AppendResponse::Success,
-        AppendEntriesResponse::PartialSuccess(last) => AppendResponse::Partial(last.map(Into::into)),
-        AppendEntriesResponse::Conflict => AppendResponse::Conflict,
-        AppendEntriesResponse::HigherVote(vote) => AppendResponse::HigherVote((&vote).into()),
+        Ok(accepted) if accepted == last => AppendResponse::Success,
+        Ok(accepted) => AppendResponse::Partial(accepted.map(Into::into)),
+        Err(AppendError::Conflict { .. }) => AppendResponse::Conflict,
+        Err(AppendError::HigherVote(vote)) => AppendResponse::HigherVote((&vote).into()),
     }
 }
 

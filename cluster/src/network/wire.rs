@@ -160,7 +160,8 @@ pub(crate) enum AppendResponse {
 pub(crate) struct VoteRequestMessage {
     pub(crate) vote: VoteRow,
     pub(crate) last: Option<LogIdRow>,
-    pub(crate) transfer: bool,
+    /// The vote of the leader that is transferring its leadership to this candidate.
+    pub(crate) transfer_from: Option<VoteRow>,
 }
 
 /// Response to a vote or pre-vote request.
