@@ -43,6 +43,8 @@ pub(crate) fn resolve_transfer(state: &mut State, command: &ResolveTransfer) -> 
     if row.status != TransferStatus::Crediting || state.now.ms_since(row.at) < RESPONSE_PERIOD_MS {
         return Err(Refusal::TransferNotOverdue);
     }
+    // An entry without a day would turn off the comparison, which must find a wrong resolution.
+    state.entry.notes.days.event = Some(state.open_day());
     let result = if command.is_credited { Ok(()) } else { Err(Refusal::Unresolved) };
     record_transfer_credit(state, &RecordTransferCredit { transfer: command.transfer, result }).map(|_| Outcome::Done)
 }

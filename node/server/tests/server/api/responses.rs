@@ -348,22 +348,26 @@ async fn transfer_moves_money_between_subscribers() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn unanswered_transfer_is_returned_by_two_finance_users_after_a_week() {
-    let api = TestApi::open().await;
-    let payer = api.account(1, 10).await;
-    let send = json!({
-        "payer_msisdn": local(1).to_string(), "payee_msisdn": visitor(1).to_string(), "amount": "4.00",
-        "payment_password": TEST_PASSWORD,
-    });
-    let transfer = api.post("/v1/transfers", "send", send).await.is(201);
-    let path = format!("{}/resolution", transfer.header("location").unwrap());
-    let resolve = |key| api.post_as("dev-finance", &path, key, json!({"credited": false}));
-    resolve("early").await.problem(422, "transfer_not_overdue");
-    api.node.advance_time(7 * 86_400_000).await;
-    let decision = format!("{}/decision", resolve("due").await.is(202).header("location").unwrap());
-    api.post_as("dev-finance-2", &decision, "yes", json!({"approved": true})).await.is(200);
-    resolve("due").await.is(200);
-    assert_eq!(api.get(&format!("/v1/accounts/{payer}")).await.json()["balance"], "10.00");
+async fn unanswered_transfer_is_resolved_by_two_finance_users_after_a_week() {
+    for (is_credited, balance) in [(false, "10.00"), (true, "6.00")] {
+        let api = TestApi::open().await;
+        let payer = api.account(1, 10).await;
+        let send = json!({
+            "payer_msisdn": local(1).to_string(), "payee_msisdn": visitor(1).to_string(), "amount": "4.00",
+            "payment_password": TEST_PASSWORD,
+        });
+        let transfer = api.post("/v1/transfers", "send", send).await.is(201);
+        let path = format!("{}/resolution", transfer.header("location").unwrap());
+        let resolve = |key| api.post_as("dev-finance", &path, key, json!({"credited": is_credited}));
+        resolve("early").await.problem(422, "transfer_not_overdue");
+        api.node.advance_time(7 * 86_400_000).await;
+        let decision = format!("{}/decision", resolve("due").await.is(202).header("location").unwrap());
+        api.post_as("dev-finance-2", &decision, "yes", json!({"approved": true})).await.is(200);
+        resolve("due").await.is(200);
+        assert_eq!(api.get(&format!("/v1/accounts/{payer}")).await.json()["balance"], balance);
+        let is_compared = api.node.context.replica.read(|state| state.pair_days().all(|(.., sums)| !sums.by_sums));
+        assert!(is_compared, "a wrong resolution would never be repaired");
+    }
 }
 
 #[tokio::test(start_paused = true)]
