@@ -459,7 +459,7 @@ impl ReplicaTasks {
         }
         self.queue.close();
         drop(self.serving.lock().take());
-        // openraft joins its tasks, and has already reported any failure.
+        // openraft joins its core task, and has already reported any failure.
         let _ = self.raft.shutdown().await;
         self.feed.close().await;
         self.log.close().await;

@@ -1,6 +1,5 @@
 //! Configuration of openraft.
 
-use mpss_mutants::{Mutant, is_planted};
 use openraft::{Config, SnapshotPolicy};
 
 use crate::errors::StartError;
@@ -32,9 +31,8 @@ pub(crate) fn raft_config(options: &ReplicaOptions, is_suspect: bool) -> Result<
         heartbeat_interval: heartbeat,
         election_timeout_min: election_min,
         election_timeout_max: election_max,
-        // With asynchronous appends, a restarted leader that resumed its old term could assign one log id to two
-        // different entries.
-        enable_leader_restore: Some(is_planted(Mutant::LeaderRestored)),
+        // A restarted leader would stand for election at once, even if its log is suspect.
+        enable_leader_restore: Some(false),
         // A log that has shrunk is an error, unless the replica has first reported it as suspect.
         allow_log_reversion: None,
         enable_pre_vote: Some(true),

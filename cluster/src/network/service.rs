@@ -430,7 +430,7 @@ impl Service {
     /// vote means that the snapshot was rejected.
     ///
     /// A leader that lost the responses to its appends may send a snapshot that ends before the local log does, and
-    /// openraft must not be rolled back past entries it has submitted. So an empty append at the snapshot's last entry
+    /// loading a whole state for that would only delay this replica. So an empty append at the snapshot's last entry
     /// is tried first. If it matches, it commits that entry and the snapshot is not needed. Otherwise the log ends
     /// before that entry or is truncated there, and appends are rejected until the snapshot is installed.
     async fn install(&self, vote: RaftVote, snapshot: SnapshotFile) -> Result<RaftVote, Refusal> {

@@ -199,7 +199,7 @@ impl Replica {
     }
 
     /// Completes a change of voters that was left in the joint configuration by a leader that died or timed out, and
-    /// removes the former voters. Adding a learner would also complete it, but would keep them in the group.
+    /// removes the former voters.
     async fn complete_interrupted_change(&self) -> Result<(), MembershipError> {
         let target = {
             let metrics = self.inner.raft.metrics();

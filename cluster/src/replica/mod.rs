@@ -202,7 +202,7 @@ impl Replica {
                 Ok(Some(*inner.shared.applied.subscribe().borrow()))
             }
             (Role::Leader, _) => {
-                // Always confirm with a quorum: a lease is not safe against a restarted voter.
+                // Always confirm with a quorum: a lease is not safe while Raft clocks run at different rates.
                 let confirmed = tokio::select! {
                     biased;
                     confirmed = inner.raft.get_read_linearizer(ReadPolicy::ReadIndex) => confirmed,

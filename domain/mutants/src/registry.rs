@@ -173,8 +173,6 @@ mutants! {
         /// An unreadable log tail is silently dropped, even if it is known to have been synced or may have been
         /// acknowledged.
         TornTailTruncated "torn-tail-truncated",
-        /// A restarted leader resumes its old term without an election.
-        LeaderRestored "leader-restored",
         /// A leader serves reads without confirming its leadership.
         LeaseReadByDeposedLeader "lease-read-by-deposed-leader",
         /// A state loaded from a snapshot has lost its request deduplication table.

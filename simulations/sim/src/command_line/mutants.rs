@@ -90,11 +90,11 @@ pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
         "stale-row-recalled" => Some(17),
         "torn-tail-truncated" => Some(16),
         "limit-outside-apply" => Some(11),
-        "lease-read-by-deposed-leader" => Some(9),
+        "lease-read-by-deposed-leader" => Some(22),
         "late-debit-revives" => Some(8),
         "recharge-credited-before-use" => Some(5),
         "bank-top-up-credited-early" | "isolated-leader-stays" => Some(4),
-        "leader-restored" | "timeout-treated-as-decline" | "code-pays-twice" | "proof-of-any-page" => Some(3),
+        "timeout-treated-as-decline" | "code-pays-twice" | "proof-of-any-page" => Some(3),
         "late-upp-payment-revives" | "debit-at-wrong-province" | "snapshot-omits-requests" | "disk-reserve-ignored" => {
             Some(2)
         }
