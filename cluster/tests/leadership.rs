@@ -221,3 +221,18 @@ async fn raft_core_panic_is_fatal() {
     let reason = group.nodes[&leader].fatal.lock().clone().expect("it said why before it stopped");
     assert!(reason.contains("replication"), "{reason}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn follower_whose_disk_hangs_counts_as_disconnected() {
+    let group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    let follower = leader % 3 + 1;
+    let replica = group.replica(leader);
+    let before = propose(replica, admit("before")).await.index;
+    until(replica, "the follower", |status| status.replicated.get(&follower) >= Some(&before)).await;
+    group.devices[&follower].set_latency(Arc::new(|| Box::pin(std::future::pending())));
+    propose(replica, admit("meanwhile")).await;
+    tokio::time::sleep(3 * replica.contact().timeout).await;
+    assert_eq!(replica.contact().is_connected(follower), Some(false));
+    assert!(replica.contact().has_leader);
+}

@@ -176,6 +176,13 @@ impl LogStore {
         flushed.await.map_err(|_| io::Error::other("the log has stopped"))?
     }
 
+    /// Waits until the write in progress has ended. Unlike [`Self::flush`], it causes no I/O.
+    pub(crate) async fn ping(&self) {
+        let (done, received) = oneshot::channel();
+        let _ = self.send(Item::Ping { done }).await;
+        let _ = received.await;
+    }
+
     /// Stops the writer and waits for it to finish.
     pub(crate) async fn close(&self) {
         let (done, closed) = oneshot::channel();

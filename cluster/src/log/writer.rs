@@ -41,6 +41,8 @@ pub(crate) enum Item {
     Committed { upto: RaftLogId },
     /// Signals when all earlier items are durable.
     Flush { done: oneshot::Sender<io::Result<()>> },
+    /// Signals as soon as the writer receives it.
+    Ping { done: oneshot::Sender<()> },
     /// Reports the segments in use.
     Segments { done: oneshot::Sender<Vec<SegmentRow>> },
     /// Replaces all segments with `log`, which is the result of all earlier items.
@@ -154,6 +156,7 @@ impl Writer {
                     // The requester may have stopped waiting.
                     let _ = done.send(result);
                 }
+                Item::Ping { done } => drop(done.send(())),
                 Item::Segments { done } => drop(done.send(self.segments.iter().cloned().collect())),
                 Item::Rewrite { log, done } => {
                     self.flush(std::mem::take(&mut batch)).await;
@@ -236,6 +239,7 @@ impl Writer {
                 }
                 Item::Flush { done } => waiting.push(Completion::Flush(done)),
                 Item::Vote { .. }
+                | Item::Ping { .. }
                 | Item::Segments { .. }
                 | Item::Rewrite { .. }
                 | Item::RepairMetadata { .. }

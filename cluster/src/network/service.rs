@@ -236,6 +236,8 @@ impl Service {
                     leader_commit: head.committed.map(Into::into),
                 };
                 let last = last_log_id(&rpc);
+                // openraft acknowledges a heartbeat whatever the disk does, so a hung disk would look healthy.
+                let awaits_disk = rpc.entries.is_empty() && last < self.log.last_log_id();
                 let raft = self.raft.clone();
                 // Polling once here, outside tokio's budget, enqueues the request in openraft in order of arrival.
                 let mut appended: BoxFuture<'static, _> =
@@ -246,6 +248,9 @@ impl Service {
                         Some(result) => result,
                         None => appended.await,
                     };
+                    if awaits_disk {
+                        this.log.ping().await;
+                    }
                     this.reply(&result.map_err(|_| Refusal::Stopped).map(|response| append_response(response, last)))
                 })
             }
