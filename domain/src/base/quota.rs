@@ -139,8 +139,8 @@ quotas! {
         "The yuan of clearing entries that are repaired in a day to match those of another province. Each counts at least 100. Further ones wait.";
     PartnerReturns partner_return_yuan_daily = 5_000_000 Day "外省或统一支付平台每日退回往日交易的总额（元）"
         "The yuan that another province or the UPP refunds or reverses in a day, of payments that are over 24 hours old. Further ones wait there.";
-    PaymentRefunds payment_partial_refunds = 500 Held "单笔支付的部分退款次数"
-        "The partial refunds of one payment by another province or the UPP. The whole remainder can still be refunded.";
+    PartnerExcessRefunds partner_excess_refunds_daily = 500 Day "外省或统一支付平台每日对多次退款的交易再次部分退款的次数"
+        "The partial refunds by another province or the UPP in a day, of payments that already have ten times the refunds that an order may have without a checker. Further ones wait there.";
     ProvinceDefaultAwards province_unanswered_dispute_yuan_daily = 5_000 Day "外省用户争议因商户逾期未答复而每日自动退款的总额（元）"
         "The yuan that the disputes and chargebacks from another province win in a day only because SPs did not answer. The second line decides further ones.";
     BankBindings bank_bindings_daily = 100_000 Day "银行每日绑卡和换卡的次数"

@@ -15,11 +15,20 @@ use crate::state::State;
 /// [`Refusal::QuotaExceeded`].
 pub(crate) fn take_quota(state: &mut State, partner: Owner, id: PaymentId, amount: Money) -> Result<(), Refusal> {
     let payment = state.payment(id).expect("the caller has found it");
-    if amount < payment.refundable() {
-        Quota::PaymentRefunds.check_beside(state, payment.refunds.len())?;
+    // A checker in the serving province can approve any number of refunds, so they are only slowed down here.
+    let is_excess =
+        amount < payment.refundable() && Quota::OrderRefunds.check_beside(state, payment.refunds.len() / 10).is_err();
+    if is_excess {
+        Quota::PartnerExcessRefunds.check(state, partner, 1)?;
     }
     // Recent payments are exempt, so that a failed purchase is always undone at once.
     let may_be_paid_out = matches!(payment.status, PaymentStatus::Captured | PaymentStatus::PartlyRefunded)
         && state.now.ms_since(payment.at) > DAY_MS;
-    if may_be_paid_out { Quota::PartnerReturns.take(state, partner, usage::whole_yuan(amount)) } else { Ok(()) }
+    if may_be_paid_out {
+        Quota::PartnerReturns.take(state, partner, usage::whole_yuan(amount))?;
+    }
+    if is_excess {
+        Quota::PartnerExcessRefunds.count(state, partner, 1);
+    }
+    Ok(())
 }

@@ -142,7 +142,7 @@ pub(super) async fn step(
         }
         // The captures and the returns of recent payments share this lane, and must not wait.
         Err(RetryReason::Undecided(Refusal::QuotaExceeded(limit)))
-            if matches!(limit.quota, Quota::PartnerReturns | Quota::PaymentRefunds) =>
+            if matches!(limit.quota, Quota::PartnerReturns | Quota::PartnerExcessRefunds) =>
         {
             WorkerMessage::Postponed(lane, row.id)
         }
