@@ -22,6 +22,7 @@ pub use crate::accounting::cdrs::files::{CloseCdrFile, RecordCdrFiles};
 pub use crate::accounting::cdrs::receipt::RecordCdrReceipt;
 pub use crate::accounting::days::Netting;
 pub use crate::accounting::days::close::{CertifyDay, PostPositions, RecordDayCheck};
+pub use crate::accounting::days::correction::CorrectPosition;
 pub use crate::accounting::days::repair::RepairClearing;
 pub use crate::accounting::fees::FeePlan;
 pub use crate::accounting::general_ledger::chart::{SetChart, SetVoucherLayout};
@@ -453,6 +454,7 @@ commands! {
     plain AssignNationalCodes(Box<AssignNationalCodes>) => crate::compliance::persons::national::assign_codes;
     plain ReserveUpload(ReserveUpload) => crate::quotas::uploads::reserve_upload;
     staff ResolveTransfer(ResolveTransfer) => accounts::resolve_transfer::resolve_transfer;
+    staff CorrectPosition(CorrectPosition) => accounting::days::correction::correct_position;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -188,6 +188,7 @@ permissions! {
     CdrReceipt "cdr.receipt" [Finance] => [] [] [] "提交话单回执" "Submit billing's receipt for a CDR file";
     ReconUpload "recon.upload" [Finance, Sp] => [Finance] [] [FromThreshold] "上传对账文件" "Upload a counterparty's file (approval to replace a custody statement)";
     TransferResolve "transfer.resolve" [Finance] => [Finance] [] [] "处理未应答转账" "Complete or return a transfer that another province does not answer";
+    PositionCorrect "position.correct" [Finance] => [Finance] [] [] "更正省际头寸" "Correct a position with another province that the daily comparison cannot repair";
     CashApply "cash.apply" [Finance] => [Finance] [] [] "认款或误入款退回" "Apply a statement entry, undo its application, or return it to its sender";
     ReconAdjust "recon.adjust" [Finance] => [Finance] [] [FromThreshold] "差错处理" "Resolve differences or reverse an adjustment (approval from a threshold)";
     AgreementSet "agreement.set" [Operator, Finance] => [Finance] [] [] "修改协议与费率" "Change an agreement, a fee plan, a layout, a payout account, the chart of accounts or the accounting policy";

@@ -248,7 +248,7 @@ impl Runner {
                 settlement: self.settlement(step.name(0)?),
                 paid: step.name(1)? == "paid",
             }),
-            "check-day" | "positions" | "certify" | "repair" => self.close_command(step)?,
+            "check-day" | "positions" | "certify" | "repair" | "correct-position" => self.close_command(step)?,
             _ => return self.file_command(step),
         }))
     }
@@ -344,6 +344,12 @@ impl Runner {
                     positions: positions.into_iter().collect(),
                 }))
             }
+            "correct-position" => Command::CorrectPosition(CorrectPosition {
+                peer: peer.ok_or("with= is missing")?,
+                day,
+                due_to: step.maybe_money("owes")?.unwrap_or_default(),
+                due_from: step.maybe_money("is_owed")?.unwrap_or_default(),
+            }),
             "repair" => {
                 let (peer, order) = (
                     peer.ok_or("with= is missing")?,

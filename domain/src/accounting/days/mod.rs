@@ -11,6 +11,7 @@ pub mod certificate;
 pub mod checks;
 mod client_money;
 pub mod close;
+pub(crate) mod correction;
 pub mod custody;
 pub(crate) mod cut;
 pub mod month_end;

@@ -76,6 +76,7 @@ pub(crate) const LABELS: FormLabels = FormLabels {
         ("set_sp_payout_account", "修改收款账户", "Edit payout account"),
     ],
     fields: &[
+        ("correct_position/province", "对方省", "Other province"),
         ("get_report/name", "报表", "Report"),
         ("get_layout/name", "格式名称", "Layout name"),
         ("set_layout/name", "格式名称", "Layout name"),

@@ -490,6 +490,8 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("total", "合计", "Total"),
     ("decided", "已处理", "Decided"),
     ("credited", "已入账", "Credited"),
+    ("due_to_fen", "应付增加额", "Increase of debt"),
+    ("due_from_fen", "应收增加额", "Increase of claim"),
     ("failed", "失败", "Failed"),
     ("in_doubt", "待对账确认", "In doubt"),
     ("expired", "已过期", "Expired"),

@@ -217,6 +217,7 @@ impl Reference {
             | Command::AddBlocklistEntry(_)
             | Command::RemoveBlocklistEntry(_)
             | Command::RepairClearing(_)
+            | Command::CorrectPosition(_)
             | Command::ResolveTransfer(_)
             | Command::AcknowledgeAlarm(_)
             | Command::OpenWorkOrder(_)

@@ -6,18 +6,21 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::submit::submit;
 use mpss_domain::accounting::days::{DayStatus, Netting, Position};
-use mpss_domain::{BusinessDay, ProvinceId};
+use mpss_domain::command::CorrectPosition;
+use mpss_domain::{BusinessDay, Command, Money, ProvinceId};
+use mpss_http::approval::OperationResult;
 use mpss_http::response;
 use mpss_values as values;
 use mpss_values::Day;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::days::{day_in_path, missing_day, view};
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![route!(show, DayRead)]
+    vec![route!(show, DayRead), route!(correct, PositionCorrect)]
 }
 
 /// The debts between two provinces.
@@ -137,4 +140,42 @@ fn own_pairs(state: &mpss_domain::State, day: BusinessDay) -> Option<(Netting, b
         Netting { day, pairs, netted: netted.into_iter().collect(), absent, differing: Vec::new() },
         posted.is_some(),
     ))
+}
+
+/// The amounts to add to the position with another province.
+#[derive(Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+struct PositionCorrection {
+    /// The other province.
+    province: values::ProvinceId,
+    /// The increase of this province's debt to it, in fen.
+    #[serde(default)]
+    #[schema(minimum = 0, maximum = 1_000_000_000)]
+    due_to_fen: u32,
+    /// The increase of this province's claim on it, in fen.
+    #[serde(default)]
+    #[schema(minimum = 0, maximum = 1_000_000_000)]
+    due_from_fen: u32,
+}
+
+/// Correct a position (更正省际头寸).
+///
+/// For a difference that the daily comparison does not repair. Each amount goes to suspense. First agree with the other
+/// province's finance staff which side corrects it.
+#[utoipa::path(
+    post, path = "/v1/positions/{day}/corrections", tag = "accounting", operation_id = "correct_position",
+    params(("day" = values::Day, Path, description = "The oldest day that differs", example = "2026-11-23")),
+    request_body = PositionCorrection,
+    responses((status = 200, description = "Corrected", body = OperationResult)),
+)]
+async fn correct(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let input: PositionCorrection = call.json()?;
+    let command = Command::CorrectPosition(CorrectPosition {
+        peer: input.province.value(),
+        day: day_in_path(&call)?,
+        due_to: Money::fen(input.due_to_fen.into()),
+        due_from: Money::fen(input.due_from_fen.into()),
+    });
+    submit(&api, call.request(key, &input), command, None).await
 }

@@ -472,7 +472,7 @@ async fn sample_requests_pass_validation() {
         let path = path.replace("{counterparty}", "bank").replace("{name}", "canonical");
         let path = path.replace("{payer}", "H20260101120000000-44-00001").replace("{cycle}", "2026-01");
         let path = path.replace("{product}", "02012345678").replace("{reference}", "sale-1");
-        let path = path.replace("{entry}", "1");
+        let path = path.replace("{entry}", "1").replace("{day}", "2026-01-01");
         let body: Value = serde_json::from_str(sample).unwrap();
         let response =
             api.execute(TestRequest::change(method, path.clone(), &format!("sample-{position}"), &body)).await;

@@ -371,6 +371,21 @@ async fn unanswered_transfer_is_resolved_by_two_finance_users_after_a_week() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn position_is_corrected_by_two_finance_users() {
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    let day = api.node.context.replica.read(mpss_domain::State::open_day);
+    api.node.advance_time(86_400_000).await;
+    let path = format!("/v1/positions/{day}");
+    let correction = json!({"province": "51", "due_to_fen": 700, "due_from_fen": 200});
+    let pending = api.post_as("dev-finance", &format!("{path}/corrections"), "correct", correction).await.is(202);
+    let decision = format!("{}/decision", pending.header("location").unwrap());
+    api.post_as("dev-finance-2", &decision, "yes", json!({"approved": true})).await.is(200);
+    let pair = api.get(&path).await.json()["pairs"][0].clone();
+    assert_eq!([&pair["one_owes_fen"], &pair["other_owes_fen"]], [700, 200]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn statement_is_paged_backwards_without_gap_and_filtered_by_time() {
     let api = TestApi::open().await;
     let account = api.account(1, 0).await;
