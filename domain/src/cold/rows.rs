@@ -124,7 +124,10 @@ pub(super) fn write(state: &mut State, key: u64, mode: Row, passed: u64, to: &mu
     gather_by_id(state, ids, mode, &mut |evicted| {
         append(&evicted, to);
         match evicted {
-            EvictedRow::Order(order) => sales = Some((order.sp, sales_of(&order))),
+            EvictedRow::Order(order) => {
+                sales = Some((order.sp, sales_of(&order)));
+                events.push(order.payment.bits());
+            }
             EvictedRow::RailPayment(row) => calls = row.calls,
             EvictedRow::Bill(row) => bill = Some(row.number),
             EvictedRow::Payment(row) if row.id.bits() == key => {
