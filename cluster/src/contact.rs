@@ -16,8 +16,8 @@ use crate::raft_runtime::RaftInstant;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::task_context::TaskContext;
 
-/// Minimum time without a quorum acknowledgement before a leader steps aside. Followers respond only after syncing, and
-/// a disk may stall briefly.
+/// Minimum time without a quorum acknowledgement before a leader steps aside. Followers respond only after their
+/// current sync, and a disk may stall briefly.
 const STEP_DOWN_MIN: Duration = Duration::from_millis(1_600);
 
 /// Connectivity of a replica to its group.

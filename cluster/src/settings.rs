@@ -47,7 +47,6 @@ pub(crate) fn raft_config(options: &ReplicaOptions, is_suspect: bool) -> Result<
         notification_channel_size: Some(API_CHANNEL),
         state_machine_channel_size: Some(STATE_MACHINE_CHANNEL),
         backoff: Some(format!("{0}ms {0}ms {1}ms ...{2}ms", heartbeat / 2 + 1, heartbeat, election_max)),
-        install_snapshot_timeout: election_max.saturating_mul(30),
         ..Config::default()
     };
     config.validate().map_err(|error| StartError::Raft(error.to_string()))
