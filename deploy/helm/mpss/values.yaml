@@ -52,6 +52,12 @@ antiAffinity:
   type: required
   topologyKey: kubernetes.io/hostname
 
+sites:
+  # `required` spreads the pods evenly over at least three sites, so that none has a majority. Use `preferred` only for trials.
+  type: required
+  # The label of a machine that names its site.
+  topologyKey: topology.kubernetes.io/zone
+
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""

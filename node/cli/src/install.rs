@@ -91,7 +91,8 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
     printer.record("dir", &into);
     printer.record("changed", &changed);
     if is_template {
-        let next = if arguments.join { "; next: sudo mpss join group --host HOST" } else { "; node.toml is kept" };
+        let next =
+            if arguments.join { "; next: sudo mpss join group --host HOST --site SITE" } else { "; node.toml is kept" };
         printer.conclude(format!("{shown} has the secrets and certificates of province {province}{next}"));
         return Ok(());
     }

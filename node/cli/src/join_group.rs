@@ -141,7 +141,13 @@ fn write_settings(
         write_for_owner_of(member, template, &read_text(member)?)?;
     }
     file.remove_initial_values();
+    let had_site = file.text("node.site").is_some();
     file.move_to(number, &host);
+    if let Some(site) = &arguments.site {
+        file.set("node.site", site.as_str());
+    } else if had_site && file.text("node.site").is_none() {
+        return Err(Failure::usage("--site must name the site of this machine, because the other nodes have one"));
+    }
     let heading = format!("Node {number} of province {}, written by `mpss join group`.", settings.node.province);
     write_for_owner_of(member, config, &file.to_toml(&heading))?;
     printer.line(format!("wrote {} for replica {number}", config.display()));

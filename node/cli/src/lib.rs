@@ -53,6 +53,7 @@ pub mod secret_files;
 mod secrets;
 pub mod serve;
 mod settings_file;
+mod sites;
 mod sp;
 mod staff;
 mod staff_link;

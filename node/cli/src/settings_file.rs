@@ -122,13 +122,14 @@ impl SettingsFile {
         self.values.retain(|key, _| !key.starts_with("initial_"));
     }
 
-    /// Makes these the settings of node `number` on `host`. The listeners keep their ports.
+    /// Makes these the settings of node `number` on `host`. The listeners keep their ports. Another host has no site.
     pub(super) fn move_to(&mut self, number: u32, host: &Host) {
         self.set("node.number", number);
         if self.host().as_ref() == Some(host) {
             return;
         }
         self.values.remove("node.host");
+        self.values.remove("node.site");
         self.values.remove("nation.peer_address");
         let ip = match host {
             Host::Address(ip) => *ip,

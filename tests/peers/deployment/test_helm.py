@@ -19,6 +19,7 @@ SECTIONS = dict(re.findall(r"(?ms)^## (.*?)\n(.*?)(?=^## |\Z)", GUIDE.read_text(
 # The cluster has one small machine, and a shorter drain saves time.
 VALUES = {
     "antiAffinity": {"type": "preferred"},
+    "sites": {"type": "preferred"},
     "resources": {"requests": {"cpu": "100m", "memory": "256Mi"}},
     "storage": {"backup": {"existingClaim": "backups"}},
     "settings": {"http.drain_grace_ms": 1_000},
@@ -98,6 +99,12 @@ def reader(mpss, images):
 def test_chart_passes_lint_and_rejects_unknown_values():
     print(processes.run("helm", "lint", "--strict", CHART, "--set=serviceMonitor.enabled=true", "--set-string=serviceMonitor.province=44"))
     assert "replica" in processes.run("helm", "template", CHART, "--set=replica=5", codes=(1,))
+
+
+def test_chart_requires_three_sites_by_default():
+    rendered = processes.run("helm", "template", CHART, "--show-only=templates/statefulset.yaml")
+    for line in ["topologyKey: topology.kubernetes.io/zone", "maxSkew: 1", "minDomains: 3", "whenUnsatisfiable: DoNotSchedule"]:
+        assert line in rendered
 
 
 def test_api_server_accepts_the_defaults_and_load_balancers(reader):

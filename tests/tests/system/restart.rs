@@ -1,5 +1,5 @@
-//! Restart and recovery: SIGKILL of all nodes, a rolling restart by SIGTERM, a suspended leader, and replacement of a
-//! node with a corrupt log.
+//! Restart and recovery: SIGKILL of all nodes, a rolling restart by SIGTERM, a lost site, a suspended leader, and
+//! replacement of a node with a corrupt log.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -65,6 +65,39 @@ fn killing_all_nodes_loses_nothing_acknowledged() {
         let findings = reconcile::check(harness).await;
         eprintln!("{findings:?}");
     });
+}
+
+/// Loses a site with the leader and `followers` further nodes for good, during purchases.
+fn lose_the_leaders_site(replicas: u64, followers: usize) {
+    with_cluster(plan(&["44"], replicas), async |harness| {
+        let cluster = harness.cluster;
+        let shop = open_shop(harness, "site", &title("site")).await;
+        let stop = AtomicBool::new(false);
+        let outage = async {
+            wait_for_purchases(harness, 100).await;
+            let leader = cluster.leader("44").await;
+            let others = cluster.nodes_of("44").into_iter().filter(|node| node.number != leader.number);
+            for node in others.take(followers).chain([Arc::clone(&leader)]) {
+                cluster.remove_node(&node);
+            }
+            wait_for_purchases(harness, 100).await;
+            stop.store(true, Ordering::Relaxed);
+        };
+        tokio::join!(buy_until_stopped(harness, &shop, "site", &stop), outage);
+        let findings = reconcile::check(harness).await;
+        eprintln!("{findings:?}");
+    });
+}
+
+#[test]
+#[ignore = "full tier: the test with five replicas covers the same path"]
+fn lost_site_with_one_of_three_replicas_loses_nothing_acknowledged() {
+    lose_the_leaders_site(3, 0);
+}
+
+#[test]
+fn lost_site_with_two_of_five_replicas_loses_nothing_acknowledged() {
+    lose_the_leaders_site(5, 1);
 }
 
 #[test]

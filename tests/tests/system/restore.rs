@@ -238,7 +238,7 @@ async fn province_is_restored_from_one_backup() {
         tried(&run(binary::mpss(), &["status", "--url", &province.url]))
     })
     .await;
-    assert!(status.contains("payouts are held"), "{status}");
+    assert!(status.contains("payouts are held") && status.contains("has 3 of 3 voters"), "{status}");
 }
 
 #[tokio::test]

@@ -41,6 +41,18 @@ spec:
           {{- else }}
           preferredDuringSchedulingIgnoredDuringExecution: {{- list (dict "weight" 100 "podAffinityTerm" $term) | toYaml | nindent 12 }}
           {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: {{ .Values.sites.topologyKey }}
+          maxSkew: 1
+          labelSelector:
+            matchLabels: {{- include "mpss.selector" . | nindent 14 }}
+          {{- if eq .Values.sites.type "required" }}
+          # With fewer sites, each gets one pod and the others stay pending.
+          minDomains: 3
+          whenUnsatisfiable: DoNotSchedule
+          {{- else }}
+          whenUnsatisfiable: ScheduleAnyway
+          {{- end }}
       {{- with .Values.nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
       {{- end }}

@@ -210,6 +210,9 @@ pub struct JoinGroupArguments {
     /// IP address or DNS name of this machine, unless it is that of the replaced node's configuration
     #[arg(long, value_name = "HOST")]
     pub host: Option<super::Host>,
+    /// The site of this machine; needed unless the machine is that of the replaced node
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub site: Option<String>,
     /// Only write the configuration; start the node, and run the command again without this option
     #[arg(long)]
     pub prepare: bool,

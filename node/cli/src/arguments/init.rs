@@ -12,7 +12,7 @@ use mpss_domain::ProvinceId;
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss init gd --hosts 10.44.0.1,10.44.0.2,10.44.0.3 --user an=security --user bao=security
+  mpss init gd --hosts 10.44.0.1,10.44.0.2,10.44.0.3 --sites east,west,north
   mpss init trial                     three nodes of Guangdong on this machine
   mpss init first --development       the same without TLS, with built-in users
   mpss init new --from gd --hosts 10.44.1.1,10.44.1.2,10.44.1.3 --first-number 4")]
@@ -28,6 +28,10 @@ pub struct InitArguments {
     /// IP address or DNS name of each node, usually three; by default three nodes run on this machine
     #[arg(long, value_name = "HOST", value_delimiter = ',')]
     pub hosts: Vec<Host>,
+
+    /// The site of each node, in the order of --hosts. No site should have a majority: a,b,c or a,a,b,b,c
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub sites: Vec<String>,
 
     /// Hosts of the national platform, whose directory lists all provinces; it is assumed to use the same ports
     #[arg(long, value_name = "HOST", value_delimiter = ',', requires = "hosts")]

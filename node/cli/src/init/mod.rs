@@ -23,6 +23,8 @@ mod report;
 #[cfg(test)]
 mod tests;
 
+/// Number of nodes without `--hosts`.
+const LOCAL_NODES: usize = 3;
 /// Port offset between two nodes on one machine.
 const STEP: u16 = 10;
 const DEFAULT_PORT: u16 = 8_080;
@@ -186,6 +188,11 @@ fn check_options(arguments: &InitArguments) -> Result<(), Failure> {
     if count > 0 && count.is_multiple_of(2) {
         return Err(Failure::usage(format!("--hosts: a group needs an odd number of hosts, usually 3, not {count}")));
     }
+    let nodes = node_count(arguments);
+    let sites = &arguments.sites;
+    if !sites.is_empty() && (sites.len() != nodes || sites.iter().any(String::is_empty)) {
+        return Err(Failure::usage(format!("--sites: name one site for each of the {nodes} nodes")));
+    }
     for (key, value) in &arguments.assignments {
         if let Some((_, option)) = RESERVED.iter().find(|(reserved, _)| *reserved == key.as_str()) {
             return Err(Failure::usage(format!("--set {key}: use {option}")));
@@ -195,6 +202,10 @@ fn check_options(arguments: &InitArguments) -> Result<(), Failure> {
         }
     }
     Ok(())
+}
+
+fn node_count(arguments: &InitArguments) -> usize {
+    if arguments.hosts.is_empty() { LOCAL_NODES } else { arguments.hosts.len() }
 }
 
 /// Returns the settings that all nodes have in common, with their secrets.
@@ -208,6 +219,7 @@ fn shared_settings(
         file = old.template().settings.clone();
         file.values.extend(old.secrets.iter().flat_map(|secrets| secrets.settings.values.clone()));
         file.remove_initial_values();
+        file.values.remove("node.site");
     } else {
         file.set("node.province", province.to_string());
         file.set("node.data_dir", "/var/lib/mpss/data");
@@ -250,11 +262,15 @@ fn shared_settings(
 /// Adds the validated settings file of each node, and the secrets file.
 fn add_nodes(arguments: &InitArguments, shared: &SettingsFile, output: &mut Output) -> Result<(), Failure> {
     let (dir, is_local) = (absolute(&arguments.dir)?, arguments.hosts.is_empty());
-    let hosts = if is_local { vec![Host::Address(Ipv4Addr::LOCALHOST.into()); 3] } else { arguments.hosts.clone() };
+    let hosts =
+        if is_local { vec![Host::Address(Ipv4Addr::LOCALHOST.into()); LOCAL_NODES] } else { arguments.hosts.clone() };
     let (mut files, mut members) = (Vec::new(), SettingsFile::default());
     for (host, index) in hosts.into_iter().zip(0_u16..) {
         let (number, mut file) = (arguments.first_number + u32::from(index), shared.clone());
         file.move_to(number, &host);
+        if let Some(site) = arguments.sites.get(usize::from(index)) {
+            file.set("node.site", site.as_str());
+        }
         if is_local {
             for key in LISTENERS {
                 let Some(first) = file.listener(key) else { continue };

@@ -12,6 +12,7 @@ pub(super) fn print(arguments: &InitArguments, output: &Output, printer: &mut Pr
         json!({
             "number": node.settings.node.number,
             "host": node.host.certified_name(),
+            "site": node.settings.node.site,
             "config": dir.join(&node.path).display().to_string(),
             "public_url": node.url(listen.public),
             "portal_url": node.settings.portal.address().map(|portal| node.url(portal)),
@@ -102,6 +103,9 @@ fn notes(arguments: &InitArguments, output: &Output) -> Vec<String> {
     if output.nodes.len() == 1 {
         notes.push("A group of one node has no replica; use three for real money.".to_owned());
     }
+    let sites = output.nodes.iter().map(|node| node.settings.node.site.as_str());
+    let majority = crate::sites::majority_warning(sites, output.nodes.len()).filter(|_| !arguments.hosts.is_empty());
+    notes.extend(majority.map(|warning| format!("With these --sites, {warning}.")));
     if settings.backup.dir.is_empty() {
         notes.push("Backups are disabled, because backup.dir is empty.".to_owned());
     } else if !arguments.hosts.is_empty() {

@@ -122,6 +122,7 @@ fn invalid_option_is_named_and_nothing_is_written() {
         ("--set node.number=7", "use --first-number"),
         ("--set disk.key=", "a secret must be set"),
         ("--hosts a,b", "odd number"),
+        ("--hosts a,b,c,d,e --sites x,y,z", "one site for each of the 5 nodes"),
         ("--hosts a,b,a", "(--hosts): must differ"),
         ("--hosts a:8080,b,c", "without a port"),
         ("--alias a/b", "neither a DNS name nor an IP address"),
@@ -149,6 +150,26 @@ fn new_machines_keep_the_secrets_and_cas_but_get_no_initial_users() {
         assert!(is_kept("nodes/secrets.toml") && is_kept("nodes/tls/52.key"));
         assert_eq!(at.certificate(&format!("{new}/ca.pem")) == at.certificate("gz/ca.pem"), keeps_server_ca);
     }
+}
+
+#[test]
+fn each_node_gets_its_site_and_another_machine_inherits_none() {
+    let at = Workspace::new();
+    let site = |file: &str| at.settings(file).node.site;
+    at.run("init @gd --hosts a.test,b.test,c.test,d.test,e.test --sites x,x,y,y,z");
+    assert_eq!([1, 2, 3, 4, 5].map(|number| site(&format!("gd/nodes/node-{number}.toml"))), ["x", "x", "y", "y", "z"]);
+
+    at.run("init @new --from @gd --hosts a.test,e.test,f.test --first-number 6");
+    assert_eq!([6, 7].map(|number| site(&format!("new/nodes/node-{number}.toml"))), ["default"; 2]);
+
+    let join = |number: u32| {
+        let files = format!("--template @gd/nodes/node-5.toml --config @gd/nodes/node-{number}.toml");
+        format!("join group {files} --data-dir @data --number {number} --prepare")
+    };
+    at.run(&join(6));
+    at.fails(&format!("{} --host f.test", join(7)), "--site must name");
+    at.run(&format!("{} --host f.test --site w", join(7)));
+    assert_eq!([6, 7].map(|number| site(&format!("gd/nodes/node-{number}.toml"))), ["z", "w"]);
 }
 
 #[test]

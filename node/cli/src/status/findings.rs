@@ -99,6 +99,7 @@ pub(super) fn warnings(report: &Report) -> Vec<String> {
         if group.iter().all(|node| node.storage.as_ref().is_some_and(|storage| storage.backup.is_none())) {
             warnings.push(format!("province {province}: no node writes a backup; set backup.dir"));
         }
+        warnings.extend(site_warning(group).map(|warning| format!("province {province}: {warning}")));
         let first = group.iter().filter_map(first_expiring).min_by_key(|certificate| certificate.days_left);
         if let Some(first) = first.filter(|first| (0..CERTIFICATE_WARNING_DAYS).contains(&first.days_left)) {
             let (name, days) = (&first.name, first.days_left);
@@ -106,6 +107,12 @@ pub(super) fn warnings(report: &Report) -> Vec<String> {
         }
     }
     warnings
+}
+
+fn site_warning(group: &[NodeStatus]) -> Option<String> {
+    let voters = &group.iter().max_by_key(|node| node.committed)?.voters;
+    let storages = group.iter().filter(|node| voters.contains(&node.node)).filter_map(|node| node.storage.as_ref());
+    crate::sites::majority_warning(storages.map(|storage| storage.health.site.as_str()), voters.len())
 }
 
 #[cfg(test)]
@@ -171,6 +178,20 @@ mod tests {
         ];
         let report = Report { provinces, ..Report::default() };
         assert_eq!(problems(&report, 10), ["province 00: https://b does not respond"]);
+    }
+
+    #[test]
+    fn learner_does_not_count_for_its_site() {
+        let found = |voters: [u64; 3]| {
+            let nodes = (1..).zip(["a", "b", "c", "a"]).map(|(number, site)| {
+                let mut node = NodeStatus { voters: voters.to_vec(), ..node(number) };
+                site.clone_into(&mut node.storage.as_mut().expect("a status").health.site);
+                node
+            });
+            warnings(&Report { nodes: nodes.collect(), ..Report::default() }).concat()
+        };
+        assert_eq!(found([1, 2, 3]), "");
+        assert!(found([1, 2, 4]).starts_with("province 44: the site \"a\" has 2 of 3 voters"));
     }
 
     #[test]

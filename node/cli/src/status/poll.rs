@@ -66,6 +66,9 @@ pub(super) struct NodeStatus {
     /// The public URL of each replica of the group.
     #[serde(skip)]
     pub(super) group: BTreeMap<u64, String>,
+    /// The numbers of the group's voters.
+    #[serde(skip)]
+    pub(super) voters: Vec<u64>,
 }
 
 impl NodeStatus {
@@ -235,6 +238,7 @@ fn read_cluster(body: &mpss_client::ClusterResponse) -> NodeStatus {
         payouts_held: body.payouts_held,
         sps_with_failing_webhooks: body.sps_with_failing_webhooks as u64,
         group: body.replicas.iter().map(|replica| (replica.node, replica.http_url.clone())).collect(),
+        voters: body.replicas.iter().filter(|replica| replica.votes).map(|replica| replica.node).collect(),
         ..NodeStatus::default()
     }
 }
