@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{admit, open_account, propose, province, quick, tick, until, within};
 use mpss_cluster::ReplicaOptions;
-use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, Tolerance, restore, verify};
+use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, Point, Tolerance, log_end, restore, verify};
 use mpss_cluster::journal::{RECORDS_DIR, file_name};
 use mpss_cluster::scrub::{DataKind, ScrubStatus};
 use mpss_cluster::verify as offline;
@@ -472,6 +472,24 @@ async fn lost_identities_are_rewritten_by_merge() {
     offline::merge(&disks[..1], &mut |_| {}).await.expect_err("no peer knows the owner");
     offline::merge(&disks, &mut |_| {}).await.expect("merged");
     assert_eq!(identities(), intact);
+}
+
+#[tokio::test(start_paused = true)]
+async fn end_of_a_backup_with_a_lost_log_file_shows_that_entries_are_missing() {
+    let (group, backup) = backed_up_group(1).await;
+    crash_all(group);
+    let end = async || {
+        let disk: Arc<dyn Disk> = backup.open();
+        log_end(&disk, &mut |_| {}).await.expect("it is readable")
+    };
+    let intact = end().await;
+    let verified = check(&backup, Point::Newest).await.expect("it is valid");
+    assert_eq!((intact.entry, intact.at, intact.written), (verified.entry, verified.at, Some(verified.entry)));
+    for (dir, name, _) in files(&backup).into_iter().filter(|(_, name, _)| name.starts_with("log-")) {
+        damage(&backup, dir, &name, Fault::Delete).await;
+    }
+    let damaged = end().await;
+    assert!(damaged.entry < intact.entry && damaged.written > Some(damaged.entry), "{damaged:?}");
 }
 
 #[tokio::test(start_paused = true)]

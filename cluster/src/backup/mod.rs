@@ -31,7 +31,7 @@ use crate::options::ReplicaOptions;
 pub use error::BackupError;
 pub use files::IDENTITY;
 pub use inspection::Tolerance;
-pub use position::{BackupPosition, OnProgress, Point};
+pub use position::{BackupPosition, LogEnd, OnProgress, Point};
 pub use progress::BackupStatus;
 pub use restore::{RestoreReport, SKIPPED_ENTRIES};
 pub use writer::BackupOptions;
@@ -40,6 +40,17 @@ pub use writer::BackupOptions;
 #[must_use]
 pub fn entry_in_name(name: &str) -> Option<u64> {
     files::log_first(name).or_else(|| crate::snapshot::store::parse_name(name).map(|last| last.index))
+}
+
+/// Returns the end of a backup, or of the data directory of a stopped replica, even if it is damaged.
+///
+/// # Errors
+/// [`BackupError`] if the source is unreadable.
+pub fn log_end<'a>(
+    from: &'a Arc<dyn Disk>,
+    on_progress: &'a mut OnProgress<'_>,
+) -> BoxFuture<'a, Result<LogEnd, BackupError>> {
+    Box::pin(async move { replay::log_end(&source::Source::open(from, on_progress).await?).await })
 }
 
 /// Verifies a backup, which may be in use, or the data directory of a stopped replica: reads every file, replays the

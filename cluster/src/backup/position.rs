@@ -27,6 +27,19 @@ pub struct BackupPosition {
     pub digest: u128,
 }
 
+/// The last entry to which a source can be replayed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogEnd {
+    /// Its Raft term.
+    pub term: u64,
+    /// Its index.
+    pub entry: u64,
+    /// The latest log time up to it.
+    pub at: LogTime,
+    /// The index of the last entry that was written, which is higher after a damaged entry; `None` if damage hides it.
+    pub written: Option<u64>,
+}
+
 impl BackupPosition {
     pub(super) fn by(state: &State, entry: u64) -> Self {
         Self { entry, at: state.now(), digest: state.digest() }

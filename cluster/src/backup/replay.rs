@@ -8,7 +8,7 @@ use mpss_mutants::mutant;
 use rangemap::RangeSet;
 
 use super::error::BackupError;
-use super::position::{BackupPosition, OnProgress, Point};
+use super::position::{BackupPosition, LogEnd, OnProgress, Point};
 use super::source::{Entries, Source};
 use crate::journal::files::{RecordFiles, RecordWriter};
 use crate::journal::frame::{Extent, Frame, FrameEncoder};
@@ -115,6 +115,16 @@ impl Replay {
 
 pub(super) fn corrupt_state(reason: String) -> BackupError {
     BackupError::Damaged { file: "the state".to_owned(), reason }
+}
+
+/// Returns the end of the entries that follow the newest intact snapshot, without applying them.
+pub(super) async fn log_end(source: &Source) -> Result<LogEnd, BackupError> {
+    let Replay { state, last, mut entries, .. } = Replay::before(source, Point::Newest).await?;
+    let mut end = LogEnd { term: last.term, entry: last.index, at: state.now(), written: source.last_entry };
+    while let Some((id, batch)) = entries.next().await? {
+        end = LogEnd { term: id.term, entry: id.index, at: batch.map_or(end.at, |batch| batch.at.max(end.at)), ..end };
+    }
+    Ok(end)
 }
 
 /// Describes the points to which `source` can be replayed.

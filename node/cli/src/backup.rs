@@ -1,5 +1,6 @@
 //! `mpss backup` and `mpss restore`: verify and restore the backup that a node writes to `backup.dir`.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,7 +8,9 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 use mpss_cluster::Replica;
-use mpss_cluster::backup::{BackupError, BackupOptions, BackupPosition, IDENTITY, Point, Tolerance, restore, verify};
+use mpss_cluster::backup::{
+    BackupError, BackupOptions, BackupPosition, IDENTITY, LogEnd, Point, Tolerance, log_end, restore, verify,
+};
 use mpss_config::Settings;
 use mpss_core::context::replica_options;
 use mpss_core::env::real_env;
@@ -19,10 +22,11 @@ use mpss_secrets::disk_key;
 use serde::{Deserialize, Serialize};
 
 use super::arguments::{PointArguments, RestoreArguments, VerifyArguments};
+use super::backup_choice::{self, Source, is_data_dir};
 use super::exit::{Failure, error_chain};
+use super::known_secrets;
 use super::printer::Printer;
 use super::staff::settings_of;
-use super::{backup_choice, known_secrets};
 
 /// File in a data directory that describes the restore that filled it.
 const RESTORED: &str = "restored.json";
@@ -95,13 +99,9 @@ pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Resul
     let installed = Some(Path::new("/etc/mpss/node.toml")).filter(|file| file.exists());
     let settings = arguments.config.as_deref().or(installed).map(settings_of).transpose()?;
     let to = point(&arguments.point)?;
-    let (source, reached) = match choose(&arguments.from, settings.as_ref(), printer)? {
-        (source, Some(end)) if to == Point::Newest => (source, end),
-        (source, _) => {
-            let reached = verify_source(&source, settings.as_ref(), to)?;
-            (source, reached)
-        }
-    };
+    let province = settings.as_ref().map(|settings| settings.node.province_id().to_string());
+    let sources = backup_choice::list(std::slice::from_ref(&arguments.from), None, province.as_deref())?;
+    let (source, reached) = verify_all(sources, settings.as_ref(), to, printer)?;
     record_point(printer, &source, reached.entry, reached.at);
     printer.conclude(format!("{} is valid up to {}", source.display(), describe_point(reached)));
     Ok(())
@@ -118,18 +118,64 @@ fn verify_source(source: &Path, settings: Option<&Settings>, to: Point) -> Resul
     }
 }
 
-/// Returns the source that `--from` stands for and, if it was chosen among several backups, its verified end.
-fn choose(
-    from: &Path,
+/// Verifies all `sources`, prints the damage of each, and returns the one that a restore would choose.
+fn verify_all(
+    sources: Vec<Source>,
     settings: Option<&Settings>,
+    to: Point,
     printer: &mut Printer,
-) -> Result<(PathBuf, Option<BackupPosition>), Failure> {
-    let province = settings.map(|settings| settings.node.province_id().to_string());
-    let read = |source: &Path| verify_source(source, settings, Point::Newest);
-    Ok(match backup_choice::choose(from, province.as_deref(), printer, read)? {
-        Some((source, end)) => (source, Some(end)),
-        None => (from.to_owned(), None),
-    })
+) -> Result<(PathBuf, BackupPosition), Failure> {
+    if let [only] = sources.as_slice() {
+        return Ok((only.dir.clone(), verify_source(&only.dir, settings, to)?));
+    }
+    let ranked = backup_choice::rank(sources, to, printer, |source| read_end(source, settings))?;
+    let results: BTreeMap<&Path, _> =
+        ranked.iter().map(|(source, _)| (source.as_path(), verify_source(source, settings, to))).collect();
+    for failure in results.values().filter_map(|result| result.as_ref().err()) {
+        printer.line(format!("warning: {failure}"));
+    }
+    backup_choice::first_valid(&ranked, to, |source| results[source].clone())
+}
+
+/// Returns the newest of `sources` that reaches `to`. If none is intact and `tolerance` allows damage, returns the
+/// newest.
+fn choose(
+    sources: Vec<Source>,
+    settings: &Settings,
+    to: Point,
+    tolerance: Tolerance,
+    printer: &mut Printer,
+) -> Result<PathBuf, Failure> {
+    if let [only] = sources.as_slice() {
+        return Ok(only.dir.clone());
+    }
+    let ranked = backup_choice::rank(sources, to, printer, |source| read_end(source, Some(settings)))?;
+    match backup_choice::first_valid(&ranked, to, |source| verify_source(source, Some(settings), to)) {
+        Ok((source, _)) => Ok(source),
+        Err(_) if tolerance > Tolerance::Nothing => Ok(ranked[0].0.clone()),
+        Err(failure) => Err(failure),
+    }
+}
+
+fn read_end(source: &Path, settings: Option<&Settings>) -> Result<LogEnd, Failure> {
+    let from = open(source, settings)?;
+    let end = super::client_runtime()?.block_on(log_end(&from, &mut progress_printer()));
+    end.map_err(|error| backup_failure(source, &error))
+}
+
+/// Returns the sources of a restore. The backups in `backup.dir` count unless the operator has asked for older data.
+fn sources_of(arguments: &RestoreArguments, settings: &Settings, to: Point) -> Result<Vec<Source>, Failure> {
+    let is_explicit = arguments.only || (matches!(to, Point::Entry(_)) && !arguments.from.is_empty());
+    let backup_dir = (!is_explicit && !settings.backup.dir.is_empty()).then(|| Path::new(&settings.backup.dir));
+    backup_choice::list(&arguments.from, backup_dir, Some(&settings.node.province_id().to_string()))
+}
+
+const fn tolerance_of(arguments: &RestoreArguments) -> Tolerance {
+    match (arguments.allow_loss, arguments.allow_damage) {
+        (true, _) => Tolerance::Loss,
+        (false, true) => Tolerance::Damage,
+        (false, false) => Tolerance::Nothing,
+    }
 }
 
 fn record_point(printer: &mut Printer, source: &Path, entry: u64, at: LogTime) {
@@ -155,7 +201,9 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
     printer.set_json(arguments.json);
     super::secret_files::check_owner(&arguments.config)?;
     let (settings, to) = (settings_of(&arguments.config)?, point(&arguments.point)?);
-    let (source, _) = choose(&arguments.from, Some(&settings), printer)?;
+    let tolerance = tolerance_of(arguments);
+    let source = choose(sources_of(arguments, &settings, to)?, &settings, to, tolerance, printer)?;
+    printer.line(format!("chosen: {}", source.display()));
     let source = std::path::absolute(&source).unwrap_or(source);
     let members = replica_options(&settings, settings.node.province_id()).initial_members;
     let (group, requested) = (format!("{} of {members:?}", settings.node.number), format!("{to:?}"));
@@ -172,7 +220,7 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
             done
         }
         None => {
-            let BackupPosition { entry, at, .. } = fill_data_dir(&source, to, arguments, &settings, printer)?;
+            let BackupPosition { entry, at, .. } = fill_data_dir(&source, to, tolerance, &settings, printer)?;
             let done = FinishedRestore { source, group, requested, entry, at };
             let written = serde_json::to_vec_pretty(&done).map_err(std::io::Error::from);
             written
@@ -182,13 +230,16 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
         }
     };
 
-    let allow = match (arguments.allow_loss, arguments.allow_damage) {
-        (true, _) => " --allow-loss",
-        (false, true) => " --allow-damage",
-        (false, false) => "",
+    let allow = match tolerance {
+        Tolerance::Loss => " --allow-loss",
+        Tolerance::Damage => " --allow-damage",
+        Tolerance::Nothing => "",
     };
     let command = format!("mpss restore --from {} --to-entry {}{allow}", done.source.display(), done.entry);
     if members.len() > 1 {
+        if is_data_dir(&done.source) {
+            printer.line(format!("copy {} to the other initial members", done.source.display()));
+        }
         printer.line(format!("on each other initial member, run: {command}"));
     }
     record_point(printer, &done.source, done.entry, done.at);
@@ -208,17 +259,12 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
 fn fill_data_dir(
     source: &Path,
     to: Point,
-    arguments: &RestoreArguments,
+    tolerance: Tolerance,
     settings: &Settings,
     printer: &mut Printer,
 ) -> Result<BackupPosition, Failure> {
     known_secrets::check(source, settings)?;
     let from = open(source, Some(settings))?;
-    let tolerance = match (arguments.allow_loss, arguments.allow_damage) {
-        (true, _) => Tolerance::Loss,
-        (false, true) => Tolerance::Damage,
-        (false, false) => Tolerance::Nothing,
-    };
     let damage = known_secrets::damage(source);
     if let Some(damage) = damage.as_ref().filter(|_| tolerance == Tolerance::Nothing) {
         let from = source.display();
@@ -252,10 +298,6 @@ fn fill_data_dir(
     known_secrets::copy(source, &settings.node.data_dir)
         .map_err(|error| Failure::start(format!("{}: {error}", settings.node.data_dir.display())))?;
     Ok(reached)
-}
-
-pub(super) fn is_data_dir(dir: &Path) -> bool {
-    dir.join("identity").exists() || dir.join("disks").exists()
 }
 
 /// Opens a backup, which can be read while it is written, or locks the data directory of a stopped replica.

@@ -1,88 +1,184 @@
-//! Chooses among the backups in `backup.dir`, which holds one for each replica of each group that a province has had.
+//! Chooses the newest data among backups and the data directories of surviving replicas. `backup.dir` holds one backup
+//! for each replica of each group that a province has had.
 
+use std::cmp::Reverse;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-use mpss_cluster::backup::{BackupPosition, SKIPPED_ENTRIES, entry_in_name};
+use mpss_cluster::backup::{BackupPosition, LogEnd, Point, SKIPPED_ENTRIES, entry_in_name};
 
 use super::exit::Failure;
 use super::printer::Printer;
 
-/// Returns the newest valid backup of the newest group below `parent` and its end, or `None` if `parent` holds no
-/// backups. `verify` reads one backup. Prints what it finds in each.
+/// Sources that end within this time of each other are taken for replicas of one group, in ms.
+const SAME_GROUP_MS: u64 = 60_000;
+const NAME_ONE: &str = "run `mpss restore --only --from DIR` with the source that you want";
+
+/// A backup, or the data directory of a stopped replica.
+#[derive(Debug)]
+pub(super) struct Source {
+    pub(super) dir: PathBuf,
+    /// `true` if the operator has named this very directory.
+    is_named: bool,
+}
+
+pub(super) fn is_data_dir(dir: &Path) -> bool {
+    dir.join("identity").exists() || dir.join("disks").exists()
+}
+
+/// Returns the sources that `named` stand for, and the backups of `province` in `backup_dir`, each once.
 ///
 /// # Errors
-/// Fails if a backup cannot be listed, if the province is ambiguous, or if the newest group has no valid backup: an
-/// earlier group's would roll back much more, so the operator must name it. Also fails if an earlier group went on for
-/// longer than the newest, as after a drill that wrote to the same directory.
-pub(super) fn choose(
-    parent: &Path,
+/// Fails if the province is ambiguous or there is no source. Also fails if there is a `backup_dir` but no backup: its
+/// share may not be mounted, and a survivor may have been behind.
+pub(super) fn list(
+    named: &[PathBuf],
+    backup_dir: Option<&Path>,
     province: Option<&str>,
-    printer: &mut Printer,
-    mut verify: impl FnMut(&Path) -> Result<BackupPosition, Failure>,
-) -> Result<Option<(PathBuf, BackupPosition)>, Failure> {
-    let mut names = names_in(parent).unwrap_or_default();
+) -> Result<Vec<Source>, Failure> {
+    let mut sources = Vec::new();
+    for dir in named {
+        match backups_in(dir, province)? {
+            Some(backups) => sources.extend(backups),
+            None => sources.push(Source { dir: dir.clone(), is_named: true }),
+        }
+    }
+    if let Some(dir) = backup_dir {
+        sources.extend(backups_in(dir, province)?.unwrap_or_default());
+        if sources.iter().all(|source| is_data_dir(&source.dir)) {
+            return Err(Failure::usage(format!(
+                "setting backup.dir: {} has no backup of this province. Mount the backups there, or name them with --from. \
+                 To restore a data directory that may be older than they are, add --only",
+                dir.display()
+            )));
+        }
+    }
+    let mut seen = std::collections::BTreeSet::new();
+    sources.retain(|source| seen.insert(fs::canonicalize(&source.dir).unwrap_or_else(|_| source.dir.clone())));
+    if sources.is_empty() {
+        return Err(Failure::usage("--from must name a backup or a data directory of this province"));
+    }
+    Ok(sources)
+}
+
+/// Returns the backups of `province` below `parent`, or `None` if it holds no backup of any province.
+fn backups_in(parent: &Path, province: Option<&str>) -> Result<Option<Vec<Source>>, Failure> {
+    let mut names = match names_in(parent) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        names => names.map_err(|error| Failure::start(format!("{}: {error}", parent.display())))?,
+    };
     names.retain(|name| province_of(name).is_some());
     let Some(first) = names.first() else { return Ok(None) };
-    let wanted = province.or(province_of(first)).unwrap_or_default();
-    let (own, others): (Vec<_>, Vec<_>) = names.iter().partition(|name| province_of(name) == Some(wanted));
+    let wanted = province.or(province_of(first));
+    let (own, others): (Vec<_>, Vec<_>) = names.iter().partition(|name| province_of(name) == wanted);
     if province.is_none() && !others.is_empty() {
         let reason = "holds backups of several provinces; use --config, or name one backup";
         return Err(Failure::usage(format!("{} {reason}", parent.display())));
     }
-    let mut backups = Vec::new();
-    for dir in own.into_iter().map(|name| parent.join(name)) {
-        let files = names_in(&dir).map_err(|error| Failure::start(format!("{}: {error}", dir.display())))?;
-        backups.push((dir, files.iter().filter_map(|file| entry_in_name(file)).max().unwrap_or(0)));
-    }
-    // A restore skips far more entries than the backups of one group differ by.
-    let highest = backups.iter().map(|(_, entry)| *entry).max().unwrap_or(0);
-    let (mut valid, mut earlier) = (Vec::new(), Vec::new());
-    for (dir, entry) in backups {
-        if entry < highest.saturating_sub(SKIPPED_ENTRIES / 2) {
+    Ok(Some(own.into_iter().map(|name| Source { dir: parent.join(name), is_named: false }).collect()))
+}
+
+/// Returns the sources of the newest group with their ends, the newest first, and prints each.
+///
+/// # Errors
+/// Fails if a source that may be the newest cannot be read, or not to its end, unless `to` is an earlier point. Also
+/// fails if an earlier group went on for longer than the newest, as after a drill that wrote to the same directory.
+pub(super) fn rank(
+    sources: Vec<Source>,
+    to: Point,
+    printer: &mut Printer,
+    mut read_end: impl FnMut(&Path) -> Result<LogEnd, Failure>,
+) -> Result<Vec<(PathBuf, LogEnd)>, Failure> {
+    let entries = sources.iter().map(|source| highest_entry_in_names(&source.dir)).collect::<Result<Vec<_>, _>>()?;
+    // A restore skips far more entries than the sources of one group differ by.
+    let first_of_group =
+        entries.iter().flatten().max().map_or(0, |highest| highest.saturating_sub(SKIPPED_ENTRIES / 2));
+    let (mut ranked, mut earlier) = (Vec::new(), Vec::new());
+    for (Source { dir, is_named }, entry) in sources.into_iter().zip(entries) {
+        if entry.unwrap_or(first_of_group) < first_of_group {
             printer.line(format!("skipped: {} is of an earlier group", dir.display()));
             earlier.push(dir);
             continue;
         }
-        match verify(&dir) {
+        match read_end(&dir) {
             Ok(end) => {
-                printer.line(format!("valid: {} ends at {}, log entry {}", dir.display(), end.at, end.entry));
-                valid.push((dir, end));
+                printer.line(format!("found: {} ends at {}, log entry {}", dir.display(), end.at, end.entry));
+                ranked.push((dir, end));
+            }
+            Err(failure) if is_named || (entry.is_some() && to == Point::Newest) => {
+                return Err(Failure { message: format!("{failure}\nTo do without it, {NAME_ONE}"), ..failure });
             }
             Err(failure) => printer.line(format!("skipped: {failure}")),
         }
     }
-    // Two restores of one backup have similar entry numbers, so the time decides first.
-    let Some(newest) = valid.into_iter().max_by_key(|(_, end)| (end.at, end.entry)) else {
-        let remedy = "name one backup with --from (docs/how-to/restore.md, Damaged backups)";
-        let parent = parent.display();
-        return Err(Failure::start(format!(
-            "{parent} has no valid backup of province {wanted}'s newest group; {remedy}"
-        )));
+    // Two restores of one backup have similar terms and entries, so the time tells them apart. Within a group Raft's
+    // order decides, because a deposed leader can have later entries that were never acknowledged.
+    let latest = ranked.iter().map(|(_, end)| end.at).max().unwrap_or_default();
+    ranked.sort_by_key(|(dir, end)| {
+        (latest.ms_since(end.at).max(SAME_GROUP_MS), Reverse((end.term, end.entry)), is_data_dir(dir))
+    });
+    let Some((newest, end)) = ranked.first() else {
+        return Err(Failure::start(format!("no source of the province's newest group can be read; {NAME_ONE}")));
     };
-    for dir in earlier.iter().filter(|dir| may_have_changed_after(dir, newest.1)) {
-        if let Some(end) = verify(dir).ok().filter(|end| end.at > newest.1.at) {
+    let may_be_newer = |other: &LogEnd| other.written.is_none_or(|written| written > other.entry.max(end.entry));
+    if let Some((dir, _)) = ranked[1..].iter().find(|(_, other)| to == Point::Newest && may_be_newer(other)) {
+        return Err(Failure::start(format!(
+            "{} is damaged, and may have had newer data than {}. Try `mpss verify --merge`, or {NAME_ONE}",
+            dir.display(),
+            newest.display()
+        )));
+    }
+    for dir in earlier.iter().filter(|dir| may_have_changed_after(dir, *end)) {
+        if let Some(later) = read_end(dir).ok().filter(|other| other.at > end.at) {
             return Err(Failure::start(format!(
-                "{} ends at {}, later than {} of a restored group, which ends at {}; name one backup with --from",
+                "{} ends at {}, later than {} of a restored group, which ends at {}; {NAME_ONE}",
                 dir.display(),
-                end.at,
-                newest.0.display(),
-                newest.1.at
+                later.at,
+                newest.display(),
+                end.at
             )));
         }
     }
-    printer.line(format!("chosen: {}", newest.0.display()));
-    Ok(Some(newest))
+    Ok(ranked)
 }
 
-/// Returns `false` if every file in `dir` is older than `end`, which saves reading them. A copy has new times.
-fn may_have_changed_after(dir: &Path, end: BackupPosition) -> bool {
+/// Returns the first of the `ranked` sources that `verify` accepts, and the verified position. Unless `to` is an
+/// earlier point, only those that end like the first one count.
+///
+/// # Errors
+/// Fails with the damage of the first source if none is accepted.
+pub(super) fn first_valid(
+    ranked: &[(PathBuf, LogEnd)],
+    to: Point,
+    mut verify: impl FnMut(&Path) -> Result<BackupPosition, Failure>,
+) -> Result<(PathBuf, BackupPosition), Failure> {
+    let position = |end: &LogEnd| (end.term, end.entry, end.at);
+    let mut damage = None;
+    for (dir, _) in ranked.iter().filter(|(_, end)| to != Point::Newest || position(end) == position(&ranked[0].1)) {
+        match verify(dir) {
+            Ok(reached) => return Ok((dir.clone(), reached)),
+            Err(failure) => damage = damage.or(Some(failure.message)),
+        }
+    }
+    let damage = damage.unwrap_or_default();
+    Err(Failure::start(format!("{damage}\nThis source has the newest data. To use an older one, {NAME_ONE}")))
+}
+
+/// Returns the highest log index in the names of a source's log files and snapshots, if it has any.
+fn highest_entry_in_names(dir: &Path) -> Result<Option<u64>, Failure> {
+    let mut names = names_in(dir).map_err(|error| Failure::start(format!("{}: {error}", dir.display())))?;
+    names.extend(names_in(&dir.join("snapshots")).unwrap_or_default());
+    Ok(names.iter().filter_map(|name| entry_in_name(name)).max())
+}
+
+/// Returns `false` if every file of a backup is older than `end`, which saves reading them. A copy has new times.
+fn may_have_changed_after(dir: &Path, end: LogEnd) -> bool {
     let limit = UNIX_EPOCH + Duration::from_millis(end.at.0);
     let is_older =
         |name: &String| dir.join(name).metadata().and_then(|file| file.modified()).is_ok_and(|at| at < limit);
-    !names_in(dir).is_ok_and(|names| names.iter().all(is_older))
+    is_data_dir(dir) || !names_in(dir).is_ok_and(|names| names.iter().all(is_older))
 }
 
 fn names_in(dir: &Path) -> io::Result<Vec<String>> {
@@ -106,45 +202,102 @@ mod tests {
 
     use super::*;
 
-    /// Chooses for province 44 among backups with a name, a last entry, and the time of that entry if they are valid.
-    fn chosen(backups: &[(&str, u64, Option<u64>)]) -> Result<Option<String>, Failure> {
+    /// A source: its name, the term and index of its last entry, and that entry's time in seconds. A name that starts
+    /// with `data` is a named data directory; one that ends in `bad` is damaged, one in `dead` is unreadable,
+    /// and one in `ca` has 100 more entries after a damaged one.
+    type Row = (&'static str, u64, u64, u64);
+
+    /// Returns the name of the source that is chosen for province 44, or the error message.
+    fn chosen_for(to: Point, rows: &[Row]) -> Result<String, String> {
         let parent = tempfile::tempdir().expect("a directory");
-        for (name, entry, _) in backups {
-            fs::create_dir(parent.path().join(name)).expect("created");
-            fs::write(parent.path().join(name).join(format!("log-{entry:016x}")), "").expect("written");
+        let mut named = Vec::new();
+        for (name, _, entry, _) in rows {
+            let dir = parent.path().join(name);
+            fs::create_dir(&dir).expect("created");
+            fs::write(dir.join(format!("log-{entry:016x}")), "").expect("written");
+            if name.starts_with("data") {
+                fs::write(dir.join("identity"), "").expect("written");
+                named.push(dir);
+            }
         }
-        let verify = |dir: &Path| {
-            let (_, entry, at) = backups.iter().find(|(name, ..)| dir.ends_with(name)).expect("one of them");
-            let end = at.map(|at| BackupPosition { entry: *entry, at: LogTime(at), digest: 0 });
-            end.ok_or_else(|| Failure::start("damaged"))
+        let row_of = |dir: &Path| *rows.iter().find(|(name, ..)| dir.ends_with(name)).expect("one of them");
+        let read_end = |dir: &Path| match row_of(dir) {
+            (name, ..) if name.ends_with("dead") => Err(Failure::start("unreadable")),
+            (name, term, entry, seconds) => {
+                let written = Some(if name.ends_with("ca") { entry + 100 } else { entry });
+                Ok(LogEnd { term, entry, at: LogTime(seconds * 1_000), written })
+            }
         };
-        let found = choose(parent.path(), Some("44"), &mut Printer::to(Box::new(io::sink())), verify)?;
-        Ok(found.map(|(dir, _)| dir.file_name().expect("a name").to_string_lossy().into_owned()))
+        let verify = |dir: &Path| match row_of(dir) {
+            (name, ..) if name.ends_with("bad") => Err(Failure::start("damaged")),
+            (_, _, entry, _) => Ok(BackupPosition { entry, at: LogTime(0), digest: 0 }),
+        };
+        let (dir, _) = list(&named, Some(parent.path()), Some("44"))
+            .and_then(|sources| rank(sources, to, &mut Printer::to(Box::new(io::sink())), read_end))
+            .and_then(|ranked| first_valid(&ranked, to, verify))
+            .map_err(|failure| failure.message)?;
+        Ok(dir.file_name().expect("a name").to_string_lossy().into_owned())
+    }
+
+    #[track_caller]
+    fn assert_chosen(rows: &[Row], name: &str) {
+        assert_eq!(chosen_for(Point::Newest, rows), Ok(name.to_owned()));
+    }
+
+    #[track_caller]
+    fn assert_refused(rows: &[Row], reason: &str) {
+        let result = chosen_for(Point::Newest, rows);
+        assert!(result.as_ref().is_err_and(|message| message.contains(reason)), "{result:?}");
     }
 
     #[test]
-    fn newest_valid_backup_of_the_province_is_chosen() {
-        let backups = [("44-1-a", 7, Some(70)), ("44-2-b", 8, Some(80)), ("44-3-c", 9, None), ("51-1-d", 99, Some(99))];
-        assert_eq!(chosen(&backups), Ok(Some("44-2-b".to_owned())));
-        assert_eq!(chosen(&[("blobs", 1, None)]), Ok(None));
+    fn newest_of_the_survivors_and_the_provinces_backups_is_chosen() {
+        let backups = [("44-1-a", 1, 7, 70), ("44-2-b", 1, 8, 80), ("51-1-d", 1, 99, 99)];
+        for (entry, name) in [(7, "44-2-b"), (8, "44-2-b"), (9, "data")] {
+            assert_chosen(&[backups.as_slice(), &[("data", 1, entry, entry * 10)]].concat(), name);
+        }
+    }
+
+    #[test]
+    fn deposed_leader_with_a_longer_and_later_log_is_not_chosen() {
+        assert_chosen(&[("data", 1, 20, 81), ("44-2-b", 2, 12, 80)], "44-2-b");
+    }
+
+    #[test]
+    fn damaged_newest_source_is_replaced_only_by_an_equal_one_or_for_an_earlier_point() {
+        assert_chosen(&[("44-1-bad", 1, 9, 90), ("44-2-b", 1, 9, 90)], "44-2-b");
+        let rows = [("44-1-bad", 1, 9, 90), ("44-2-b", 1, 8, 80)];
+        assert_refused(&rows, "damaged\nThis source has the newest data");
+        assert_eq!(chosen_for(Point::Entry(5), &rows), Ok("44-2-b".to_owned()));
+    }
+
+    #[test]
+    fn survivor_is_refused_if_it_is_unreadable_or_the_backups_are_missing() {
+        assert_refused(&[("data-dead", 1, 9, 90), ("44-2-b", 1, 8, 80)], "unreadable");
+        assert_refused(&[("data", 1, 9, 90), ("51-1-d", 1, 8, 80)], "add --only");
+    }
+
+    #[test]
+    fn survivor_is_refused_if_a_damaged_backup_may_have_been_newer() {
+        assert_refused(&[("data", 1, 9, 90), ("44-2-dead", 1, 8, 80)], "unreadable");
+        assert_refused(&[("data", 1, 107, 90), ("44-2-ca", 1, 8, 80)], "may have had newer data");
+        assert_chosen(&[("data", 1, 108, 90), ("44-2-ca", 1, 8, 80)], "data");
     }
 
     #[test]
     fn later_of_two_restores_is_chosen_although_it_has_fewer_entries() {
-        let backups = [("44-4-a", SKIPPED_ENTRIES + 900, Some(70)), ("44-7-b", SKIPPED_ENTRIES + 9, Some(80))];
-        assert_eq!(chosen(&backups), Ok(Some("44-7-b".to_owned())));
+        assert_chosen(&[("44-4-a", 3, SKIPPED_ENTRIES + 900, 70), ("44-7-b", 2, SKIPPED_ENTRIES + 9, 800)], "44-7-b");
     }
 
     #[test]
-    fn earlier_group_never_stands_in_for_a_damaged_newest_group() {
-        let failure = chosen(&[("44-1-a", 9, Some(70)), ("44-4-b", SKIPPED_ENTRIES + 5, None)]).expect_err("damaged");
-        assert!(failure.message.contains("no valid backup"), "{failure}");
+    fn earlier_group_never_stands_in_for_an_unreadable_newest_group() {
+        assert_refused(&[("44-1-a", 1, 9, 70), ("44-4-dead", 2, SKIPPED_ENTRIES + 5, 80)], "unreadable");
     }
 
     #[test]
     fn restored_group_is_chosen_only_if_it_outlasted_the_earlier_one() {
-        let choice = |at| chosen(&[("44-1-a", 9, Some(at)), ("44-4-b", SKIPPED_ENTRIES + 5, Some(80))]);
-        assert_eq!(choice(70), Ok(Some("44-4-b".to_owned())));
-        assert!(choice(90).is_err_and(|failure| failure.message.contains("name one backup")));
+        let rows = |seconds| [("data", 1, 9, seconds), ("44-4-b", 2, SKIPPED_ENTRIES + 5, 80)];
+        assert_chosen(&rows(70), "44-4-b");
+        assert_refused(&rows(90), "later than");
     }
 }

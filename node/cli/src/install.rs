@@ -110,7 +110,7 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
     let needs_restore = matches!(settings.auth.mode, mpss_config::AuthMode::Production)
         && !settings.initial_members.is_empty()
         && settings.initial_users.is_empty()
-        && !super::backup::is_data_dir(&settings.node.data_dir);
+        && !super::backup_choice::is_data_dir(&settings.node.data_dir);
     printer.conclude(if needs_restore {
         format!("{state}; run `mpss restore` before starting it, or it creates an empty province")
     } else if needs_restart {

@@ -9,7 +9,8 @@ use mpss_config::Settings;
 use serde_json::json;
 
 use super::arguments::VerifyDirectoriesArguments;
-use super::backup::{is_data_dir, open, progress_printer};
+use super::backup::{open, progress_printer};
+use super::backup_choice::is_data_dir;
 use super::client_runtime::client_runtime;
 use super::exit::{Failure, error_chain};
 use super::known_secrets;

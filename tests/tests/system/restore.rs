@@ -242,6 +242,42 @@ async fn province_is_restored_from_one_backup() {
 }
 
 #[tokio::test]
+async fn survivor_that_was_behind_the_backup_is_restored_only_on_request() {
+    let dir = TestDir::create();
+    let directory = dir.path().join("province");
+    let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };
+    let (first, backups) = (province.file("node-1.toml"), province.file("backups"));
+    let own = std::fs::read_to_string(&first).expect("settings");
+    std::fs::write(&first, format!("{own}\n[backup]\ndir = {backups:?}\n")).expect("settings");
+
+    let nodes = province.start("log");
+    let log_index =
+        async || province.wait_for("/v1/trial-balance", "log_index").await["log_index"].as_u64().expect("an index");
+    province.send_ok("first-file", Request::post("/v1/cdr-files/close", json!({}))).await;
+    let closed = log_index().await;
+    until("node 3 has applied a command", TIMEOUT, async || {
+        let log = province.get("/v1/cluster?node=3").await?["log"].clone();
+        if log["applied"].as_u64() >= Some(closed) { Ok(()) } else { Err(log.to_string()) }
+    })
+    .await;
+    nodes[2].kill();
+    province.sell().await;
+    let sold = log_index().await;
+    backed_up(&backups, &first, sold).await;
+    nodes[..2].iter().for_each(Process::kill);
+
+    let survivor = province.file("node-3");
+    let restore = |options: &[&str]| {
+        std::fs::remove_dir_all(province.file("node-1")).expect("its data directory");
+        let arguments = [&["restore", "--json", "--from", &survivor, "--config", &first], options].concat();
+        let result: Value = serde_json::from_str(&done(&run(binary::mpss(), &arguments))).expect("JSON");
+        (result["from"] == survivor, result["entry"].as_u64() >= Some(sold))
+    };
+    assert_eq!(restore(&[]), (false, true), "the backup has the sale");
+    assert_eq!(restore(&["--only"]), (true, false));
+}
+
+#[tokio::test]
 async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
     let dir = TestDir::create();
     let directory = dir.path().join("province");

@@ -78,7 +78,7 @@ spec:
             - {name: settings, mountPath: /run/mpss}
         {{- with .Values.restore.from }}
         - name: restore
-          args: {{ concat (list "restore" "--from" (printf "/var/backups/mpss/%s" .)) $.Values.restore.options | toJson }}
+          args: {{ concat (list "restore" "--only" "--from" (printf "/var/backups/mpss/%s" .)) $.Values.restore.options | toJson }}
           {{- include "mpss.container" $ | nindent 10 }}
           volumeMounts:
             - {name: settings, mountPath: /run/mpss}

@@ -38,7 +38,7 @@ Examples:
   mpss backup verify --from /var/backups/mpss
   mpss backup verify --config node-1.toml --from /backup/44-1-5f0c2d7e91a3b846 --to 2026-12-01T10:00:00+08:00")]
 pub struct VerifyArguments {
-    /// A backup, the directory backup.dir for its newest valid backup, or the data directory of a stopped replica
+    /// A backup, the directory backup.dir for its newest backup, or the data directory of a stopped replica
     #[arg(long, value_name = "DIR")]
     pub from: PathBuf,
 
@@ -59,12 +59,17 @@ pub struct VerifyArguments {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss restore --from /var/backups/mpss
+  mpss restore
+  mpss restore --from /mnt/gd1/data --from /mnt/gd2/data
   mpss restore --from /backup/44-1-5f0c2d7e91a3b846 --config node-1.toml --to 2026-12-01T10:00:00+08:00")]
 pub struct RestoreArguments {
-    /// A backup, the directory backup.dir for its newest valid backup, or the data directory of a stopped replica
+    /// The data directory of a surviving replica, a backup, or a directory of backups. May be repeated
     #[arg(long, value_name = "DIR")]
-    pub from: PathBuf,
+    pub from: Vec<PathBuf>,
+
+    /// Ignore backup.dir, even if it has newer data. --from with --to-entry implies this
+    #[arg(long, requires = "from")]
+    pub only: bool,
 
     /// Configuration of the initial member whose data directory is filled
     #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]

@@ -120,10 +120,11 @@ pub enum Subcommand {
     /// Back up a node now, or verify a backup (setting backup.dir)
     #[command(subcommand)]
     Backup(BackupSubcommand),
-    /// Restore a province from a backup after all its replicas are lost
+    /// Restore a province after a majority of its replicas is lost
     ///
-    /// Fills the empty data directory of one initial member of a new group. Run it for each initial member, with the
-    /// same backup and restore point. The members may have new numbers and addresses. The data directory of a stopped replica also serves as a backup.
+    /// Chooses the newest data among the backups in backup.dir and the sources in --from, and fills the empty data
+    /// directory of one initial member of a new group. It prints the command for the other members. The members may
+    /// have new numbers and addresses.
     Restore(RestoreArguments),
     /// Compare a province's clearing accounts with those of the other provinces
     ///

@@ -64,7 +64,10 @@ fn print_steps(arguments: &InitArguments, output: &Output, printer: &mut Printer
         let copy = |node: &NewNode| format!("scp -r {} {}:", path("nodes"), node.host);
         step("Copy the nodes' files:", output.nodes.iter().map(copy).collect());
         let install = "sudo mpss install nodes && rm -r nodes";
-        let restore = arguments.from.is_some().then_some("sudo -u mpss mpss restore --from BACKUP");
+        let restore = arguments
+            .from
+            .is_some()
+            .then_some("sudo -u mpss mpss restore    # on the first host; it prints the command for the others");
         let commands = [install].into_iter().chain(restore).chain(["sudo systemctl enable --now mpss"]);
         step("On each host:", commands.map(str::to_owned).collect());
     }
