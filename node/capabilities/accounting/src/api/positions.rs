@@ -11,9 +11,10 @@ use mpss_domain::accounting::days::{DayStatus, Netting, Position};
 use mpss_domain::command::CorrectPosition;
 use mpss_domain::{BusinessDay, Command, Money, ProvinceId};
 use mpss_http::approval::OperationResult;
-use mpss_http::response;
+use mpss_http::validation::field;
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
-use mpss_values::Day;
+use mpss_values::{Day, Input};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -77,9 +78,9 @@ struct PositionsResponse {
     nets: Vec<NetPosition>,
     /// Sum of the nets: 0.
     sum_fen: i64,
-    /// Provinces whose positions are deferred to a later day.
+    /// Provinces whose positions are deferred to a later day. A province also lists those that differ with it.
     absent: Vec<values::ProvinceId>,
-    /// Pairs whose entries disagree; only these pairs are deferred.
+    /// Pairs whose entries disagree; only these pairs are deferred. Only the national platform lists them.
     differing: Vec<Vec<String>>,
 }
 
@@ -147,7 +148,7 @@ fn own_pairs(state: &mpss_domain::State, day: BusinessDay) -> Option<(Netting, b
 #[serde(deny_unknown_fields)]
 struct PositionCorrection {
     /// The other province.
-    province: values::ProvinceId,
+    province: Input<values::ProvinceId>,
     /// The increase of this province's debt to it, in fen.
     #[serde(default)]
     #[schema(minimum = 0, maximum = 1_000_000_000)]
@@ -171,9 +172,17 @@ struct PositionCorrection {
 async fn correct(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: PositionCorrection = call.json()?;
+    let day = day_in_path(&call)?;
+    let peer = field::parse("province", &input.province)?;
+    let state = view(&api, &call).await?;
+    state.day(day).ok_or_else(|| missing_day(&state, day, "the day is unknown or no longer retained"))?;
+    // A position with any other province would never be netted.
+    if !api.context.peer_urls().contains_key(&peer) {
+        return Err(Problem::field(ErrorCode::InvalidChoice, "province", "another province of this nation"));
+    }
     let command = Command::CorrectPosition(CorrectPosition {
-        peer: input.province.value(),
-        day: day_in_path(&call)?,
+        peer,
+        day,
         due_to: Money::fen(input.due_to_fen.into()),
         due_from: Money::fen(input.due_from_fen.into()),
     });

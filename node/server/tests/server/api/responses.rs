@@ -377,6 +377,8 @@ async fn position_is_corrected_by_two_finance_users() {
     let day = api.node.context.replica.read(mpss_domain::State::open_day);
     api.node.advance_time(86_400_000).await;
     let path = format!("/v1/positions/{day}");
+    let mistyped = json!({"province": "65", "due_to_fen": 700});
+    api.post_as("dev-finance", &format!("{path}/corrections"), "typo", mistyped).await.problem(400, "invalid_choice");
     let correction = json!({"province": "51", "due_to_fen": 700, "due_from_fen": 200});
     let pending = api.post_as("dev-finance", &format!("{path}/corrections"), "correct", correction).await.is(202);
     let decision = format!("{}/decision", pending.header("location").unwrap());
