@@ -134,7 +134,9 @@ fn verify_all(
     for failure in results.values().filter_map(|result| result.as_ref().err()) {
         printer.line(format!("warning: {failure}"));
     }
-    backup_choice::first_valid(&ranked, to, |source| results[source].clone())
+    let verify = |source: &Path| results[source].clone();
+    backup_choice::check_no_hidden_entries(&ranked, to, verify)?;
+    backup_choice::first_valid(&ranked, to, verify)
 }
 
 /// Returns the newest of `sources` that reaches `to`. If none is intact and `tolerance` allows damage, returns the
@@ -150,7 +152,9 @@ fn choose(
         return Ok(only.dir.clone());
     }
     let ranked = backup_choice::rank(sources, to, printer, |source| read_end(source, Some(settings)))?;
-    match backup_choice::first_valid(&ranked, to, |source| verify_source(source, Some(settings), to)) {
+    let verify = |source: &Path| verify_source(source, Some(settings), to);
+    backup_choice::check_no_hidden_entries(&ranked, to, verify)?;
+    match backup_choice::first_valid(&ranked, to, verify) {
         Ok((source, _)) => Ok(source),
         Err(_) if tolerance > Tolerance::Nothing => Ok(ranked[0].0.clone()),
         Err(failure) => Err(failure),

@@ -83,7 +83,7 @@ fn backups_in(parent: &Path, province: Option<&str>) -> Result<Option<Vec<Source
 /// Returns the sources of the newest group with their ends, the newest first, and prints each.
 ///
 /// # Errors
-/// Fails if a source that may be the newest cannot be read, or not to its end, unless `to` is an earlier point. Also
+/// Fails if a source that may be the newest cannot be read, unless `to` is an earlier point. Also
 /// fails if an earlier group went on for longer than the newest, as after a drill that wrote to the same directory.
 pub(super) fn rank(
     sources: Vec<Source>,
@@ -104,7 +104,8 @@ pub(super) fn rank(
         }
         match read_end(&dir) {
             Ok(end) => {
-                printer.line(format!("found: {} ends at {}, log entry {}", dir.display(), end.at, end.entry));
+                let is = if end.written == Some(end.entry) { "ends at" } else { "is damaged, and readable up to" };
+                printer.line(format!("found: {} {is} {}, log entry {}", dir.display(), end.at, end.entry));
                 ranked.push((dir, end));
             }
             Err(failure) if is_named || (entry.is_some() && to == Point::Newest) => {
@@ -122,14 +123,6 @@ pub(super) fn rank(
     let Some((newest, end)) = ranked.first() else {
         return Err(Failure::start(format!("no source of the province's newest group can be read; {NAME_ONE}")));
     };
-    let may_be_newer = |other: &LogEnd| other.written.is_none_or(|written| written > other.entry.max(end.entry));
-    if let Some((dir, _)) = ranked[1..].iter().find(|(_, other)| to == Point::Newest && may_be_newer(other)) {
-        return Err(Failure::start(format!(
-            "{} is damaged, and may have had newer data than {}. Try `mpss verify --merge`, or {NAME_ONE}",
-            dir.display(),
-            newest.display()
-        )));
-    }
     for dir in earlier.iter().filter(|dir| may_have_changed_after(dir, *end)) {
         if let Some(later) = read_end(dir).ok().filter(|other| other.at > end.at) {
             return Err(Failure::start(format!(
@@ -142,6 +135,28 @@ pub(super) fn rank(
         }
     }
     Ok(ranked)
+}
+
+/// Checks that no damage hides newer entries than the first of the `ranked` sources has, unless `to` is an earlier point.
+///
+/// # Errors
+/// Fails with the damage that `verify` finds in such a source.
+pub(super) fn check_no_hidden_entries(
+    ranked: &[(PathBuf, LogEnd)],
+    to: Point,
+    verify: impl FnOnce(&Path) -> Result<BackupPosition, Failure>,
+) -> Result<(), Failure> {
+    let (newest, end) = &ranked[0];
+    let may_be_newer = |other: &LogEnd| other.written.is_none_or(|written| written > other.entry.max(end.entry));
+    let Some((dir, _)) = ranked[1..].iter().find(|(_, other)| to == Point::Newest && may_be_newer(other)) else {
+        return Ok(());
+    };
+    Err(Failure::start(format!(
+        "{}\n{} may have had newer data than {}. Try `mpss verify --merge`, or {NAME_ONE}",
+        verify(dir).err().map(|failure| failure.message).unwrap_or_default(),
+        dir.display(),
+        newest.display()
+    )))
 }
 
 /// Returns the first of the `ranked` sources that `verify` accepts, and the verified position. Unless `to` is an
@@ -234,7 +249,7 @@ mod tests {
         };
         let (dir, _) = list(&named, Some(parent.path()), Some("44"))
             .and_then(|sources| rank(sources, to, &mut Printer::to(Box::new(io::sink())), read_end))
-            .and_then(|ranked| first_valid(&ranked, to, verify))
+            .and_then(|ranked| check_no_hidden_entries(&ranked, to, verify).and(first_valid(&ranked, to, verify)))
             .map_err(|failure| failure.message)?;
         Ok(dir.file_name().expect("a name").to_string_lossy().into_owned())
     }
