@@ -107,8 +107,9 @@ fn notes(arguments: &InitArguments, output: &Output) -> Vec<String> {
         notes.push("A group of one node has no replica; use three for real money.".to_owned());
     }
     let sites = output.nodes.iter().map(|node| node.settings.node.site.as_str());
-    let majority = crate::sites::majority_warning(sites, output.nodes.len()).filter(|_| !arguments.hosts.is_empty());
-    notes.extend(majority.map(|warning| format!("With these --sites, {warning}.")));
+    let is_trial = arguments.hosts.is_empty() && arguments.sites.is_empty();
+    let majority = crate::sites::majority_warning(sites, output.nodes.len()).filter(|_| !is_trial);
+    notes.extend(majority.map(|warning| format!("Check --sites: {warning}.")));
     if settings.backup.dir.is_empty() {
         notes.push("Backups are disabled, because backup.dir is empty.".to_owned());
     } else if !arguments.hosts.is_empty() {
