@@ -217,6 +217,10 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
     let earlier = earlier.filter(|done| {
         done.source == source && done.group == group && (done.requested == requested || to == Point::Entry(done.entry))
     });
+    // A copy of the source may have been brought up to date since.
+    let earlier = earlier.filter(|done| {
+        to != Point::Newest || read_end(&source, Some(&settings)).is_ok_and(|end| end.entry == done.entry)
+    });
     printer.record("repeated", earlier.is_some());
     let done = match earlier {
         Some(done) => {

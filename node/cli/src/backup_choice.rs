@@ -84,7 +84,8 @@ fn backups_in(parent: &Path, province: Option<&str>) -> Result<Option<Vec<Source
 ///
 /// # Errors
 /// Fails if a source that may be the newest cannot be read, unless `to` is an earlier point. Also
-/// fails if an earlier group went on for longer than the newest, as after a drill that wrote to the same directory.
+/// fails if an earlier group went on for longer than the newest, as after a drill that wrote to the same directory, or
+/// if the newest source seems to be of an empty province.
 pub(super) fn rank(
     sources: Vec<Source>,
     to: Point,
@@ -123,6 +124,14 @@ pub(super) fn rank(
     let Some((newest, end)) = ranked.first() else {
         return Err(Failure::start(format!("no source of the province's newest group can be read; {NAME_ONE}")));
     };
+    let is_longer = |other: &LogEnd| other.entry > end.entry && latest.ms_since(other.at) > SAME_GROUP_MS;
+    if let Some((dir, _)) = ranked.iter().find(|(_, other)| first_of_group == 0 && is_longer(other)) {
+        return Err(Failure::start(format!(
+            "{} ends last, but has fewer entries than {}: its node may have been started without a restore; {NAME_ONE}",
+            newest.display(),
+            dir.display()
+        )));
+    }
     for dir in earlier.iter().filter(|dir| may_have_changed_after(dir, *end)) {
         if let Some(later) = read_end(dir).ok().filter(|other| other.at > end.at) {
             return Err(Failure::start(format!(
@@ -146,16 +155,15 @@ pub(super) fn check_no_hidden_entries(
     to: Point,
     verify: impl FnOnce(&Path) -> Result<BackupPosition, Failure>,
 ) -> Result<(), Failure> {
-    let (newest, end) = &ranked[0];
+    let end = ranked[0].1;
     let may_be_newer = |other: &LogEnd| other.written.is_none_or(|written| written > other.entry.max(end.entry));
-    let Some((dir, _)) = ranked[1..].iter().find(|(_, other)| to == Point::Newest && may_be_newer(other)) else {
+    let Some((dir, _)) = ranked.iter().find(|(_, other)| to == Point::Newest && may_be_newer(other)) else {
         return Ok(());
     };
     Err(Failure::start(format!(
-        "{}\n{} may have had newer data than {}. Try `mpss verify --merge`, or {NAME_ONE}",
+        "{}\n{} may have had the newest data. Try `mpss verify --merge`, or {NAME_ONE}",
         verify(dir).err().map(|failure| failure.message).unwrap_or_default(),
-        dir.display(),
-        newest.display()
+        dir.display()
     )))
 }
 
@@ -295,8 +303,14 @@ mod tests {
     #[test]
     fn survivor_is_refused_if_a_damaged_backup_may_have_been_newer() {
         assert_refused(&[("data", 1, 9, 90), ("44-2-dead", 1, 8, 80)], "unreadable");
-        assert_refused(&[("data", 1, 107, 90), ("44-2-ca", 1, 8, 80)], "may have had newer data");
+        assert_refused(&[("data", 1, 107, 90), ("44-2-ca", 1, 8, 80)], "may have had the newest data");
+        assert_refused(&[("44-1-ca", 1, 8, 80), ("44-2-b", 1, 8, 80)], "may have had the newest data");
         assert_chosen(&[("data", 1, 108, 90), ("44-2-ca", 1, 8, 80)], "data");
+    }
+
+    #[test]
+    fn empty_province_that_was_started_by_mistake_is_not_chosen() {
+        assert_refused(&[("44-1-a", 3, 900, 70), ("44-4-b", 1, 9, 800)], "started without a restore");
     }
 
     #[test]
