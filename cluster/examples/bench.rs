@@ -38,13 +38,13 @@ async fn main() {
     }
     let mut group = Vec::new();
     for (node, transport) in transports {
-        let env = Env {
-            clock: Arc::new(TokioClock::new()),
-            random: Arc::new(OsRandom),
-            spawner: Arc::new(TokioSpawner::new()),
-            disk: Arc::new(FileDisk::open(dir.path().join(node.to_string())).unwrap()),
-            transport: Arc::new(transport),
-        };
+        let env = Env::new(
+            Arc::new(TokioClock::new()),
+            Arc::new(OsRandom),
+            Arc::new(TokioSpawner::new()),
+            Arc::new(FileDisk::open(dir.path().join(node.to_string())).unwrap()),
+            Arc::new(transport),
+        );
         let options = ReplicaOptions::new(node, ProvinceId::NATIONAL, initial_members.clone());
         group.push(Replica::start(options, env, Arc::new(|reason| panic!("{reason}"))).await.unwrap());
     }

@@ -98,6 +98,7 @@ pub(crate) fn quorum_silent(raft: &Raft, clock: &RaftClock) -> Option<Duration> 
 /// Task that lets the group replace a leader that can send but not receive. Its heartbeats and entries would otherwise
 /// suppress elections indefinitely. Without a quorum it stops sending for two election timeouts, then resumes for the
 /// same time.
+#[derive(Clone)]
 pub(crate) struct StepDown {
     pub(crate) replica: TaskContext,
     pub(crate) leader_contact: Arc<LeaderContact>,

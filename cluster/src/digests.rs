@@ -50,6 +50,7 @@ fn tally(voters: usize, ours: u128, reported: &BTreeMap<u64, u128>) -> DigestRes
 }
 
 /// The leader's side of the vote.
+#[derive(Clone)]
 pub(crate) struct DigestVote {
     pub(crate) replica: TaskContext,
     pub(crate) rpc_timeout: Duration,

@@ -15,7 +15,7 @@ use crate::log::store::LogStore;
 use crate::log::{record, segment};
 use crate::machine::Shared;
 use crate::network::disks;
-use crate::raft_runtime::NodeScope;
+use crate::raft_runtime::{NodeScope, Thread};
 use crate::replica_status::Role;
 use crate::scrub::{DataKind, Scrub, ScrubPass};
 use crate::snapshot::store::SnapshotStore;
@@ -47,7 +47,7 @@ impl FileScrubber {
     pub(crate) fn start(self, scope: &Arc<NodeScope>) {
         let scrubber = Arc::new(self);
         for kind in [DataKind::Log, DataKind::Snapshot, DataKind::Metadata, DataKind::Blobs] {
-            scope.spawn_service_dedicated("file scrub", scrubber.clone().run(kind));
+            scope.spawn_restarting("file scrub", Thread::Own, scrubber.clone(), move |scrubber| scrubber.run(kind));
         }
     }
 

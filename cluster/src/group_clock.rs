@@ -115,6 +115,7 @@ impl Clock for GroupClock {
 }
 
 /// Task that polls the other voters' clocks.
+#[derive(Clone)]
 pub(crate) struct ClockPoller {
     pub(crate) replica: TaskContext,
     pub(crate) rpc_timeout: Duration,

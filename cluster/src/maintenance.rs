@@ -43,6 +43,7 @@ const SCARCE_LOG_DIVISOR: u64 = 4;
 const KEPT_LOG_DIVISOR: u64 = 4;
 
 /// Leader task that fires timers and compares digests.
+#[derive(Clone)]
 pub(crate) struct Timekeeper {
     pub(crate) replica: TaskContext,
     pub(crate) shared: Arc<Shared>,
@@ -148,6 +149,7 @@ impl Timekeeper {
 }
 
 /// Task that triggers snapshots by log size and time, and purges the log that they cover.
+#[derive(Clone)]
 pub(crate) struct SnapshotScheduler {
     pub(crate) replica: TaskContext,
     pub(crate) shared: Arc<Shared>,

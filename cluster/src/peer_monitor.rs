@@ -73,6 +73,7 @@ struct Probe {
 }
 
 /// Task that adapts the timers to slow links, and moves the leadership away from a replica that lacks disk space.
+#[derive(Clone)]
 pub(crate) struct PeerMonitor {
     pub(crate) replica: TaskContext,
     pub(crate) disk_guard: Arc<DiskGuard>,

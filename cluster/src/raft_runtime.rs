@@ -15,7 +15,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::FutureExt;
-use mpss_runtime::{Random, Spawner, TaskHandle};
+use mpss_runtime::{Random, Spawner, Supervised, Supervisor};
 use openraft::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::{TokioMpsc, TokioMutex, TokioOneshot, TokioWatch};
 use parking_lot::Mutex;
@@ -23,24 +23,39 @@ use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use tokio::sync::oneshot;
 
+use crate::fatal::Fatal;
 use crate::raft_clock::RaftClock;
 
 thread_local! {
     static CURRENT: RefCell<Option<Arc<NodeScope>>> = const { RefCell::new(None) };
 }
 
-/// The spawner, random source and Raft clock of one node.
+/// The tasks, random source and Raft clock of one replica.
 pub(crate) struct NodeScope {
     spawner: Arc<dyn Spawner>,
     random: Arc<dyn Random>,
     pub(crate) raft_clock: Arc<RaftClock>,
-    /// Tasks that run until the node stops.
-    services: Mutex<Vec<TaskHandle>>,
+    /// The replica's branch of the supervision tree.
+    supervisor: Supervisor,
+    fatal: Fatal,
+    /// Tasks that run until [`Self::end`].
+    services: Mutex<Vec<Supervised>>,
+}
+
+/// Where a task runs.
+#[derive(Clone, Copy)]
+pub(crate) enum Thread {
+    /// On the runtime's threads.
+    Shared,
+    /// On its own thread, because it blocks.
+    Own,
 }
 
 impl NodeScope {
-    pub(crate) fn new(spawner: Arc<dyn Spawner>, random: Arc<dyn Random>) -> Arc<Self> {
-        Arc::new(Self { spawner, random, raft_clock: Arc::default(), services: Mutex::new(Vec::new()) })
+    pub(crate) fn new(root: &Supervisor, random: Arc<dyn Random>, fatal: Fatal) -> Arc<Self> {
+        let supervisor = root.branch("replica");
+        let spawner = supervisor.spawner();
+        Arc::new(Self { spawner, random, raft_clock: Arc::default(), supervisor, fatal, services: Mutex::default() })
     }
 
     /// Wraps `future` so that it runs in this node's scope on any thread.
@@ -62,27 +77,52 @@ impl NodeScope {
         self.spawner.spawn_dedicated(name, Box::pin(self.enter(task)));
     }
 
-    /// Spawns a task that runs until [`Self::end`].
-    pub(crate) fn spawn_service(self: &Arc<Self>, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let handle = self.spawner.spawn(name, Box::pin(self.enter(task)));
-        self.services.lock().push(handle);
+    fn supervisor(&self, thread: Thread) -> Supervisor {
+        match thread {
+            Thread::Shared => self.supervisor.clone(),
+            Thread::Own => self.supervisor.blocking(),
+        }
     }
 
-    /// Spawns a blocking task that runs on a dedicated thread until [`Self::end`].
-    pub(crate) fn spawn_service_dedicated(
+    /// Starts a task without which the replica cannot work: its panic is a fatal error.
+    pub(crate) fn essential(
         self: &Arc<Self>,
         name: &'static str,
+        thread: Thread,
         task: impl Future<Output = ()> + Send + 'static,
-    ) {
-        let handle = self.spawner.spawn_dedicated(name, Box::pin(self.enter(task)));
-        self.services.lock().push(handle);
+    ) -> Supervised {
+        let fatal = self.fatal.clone();
+        self.supervisor(thread).essential(name, self.enter(task), move |reason| fatal.report(reason))
     }
 
-    /// Aborts the service tasks.
+    /// Like [`Self::essential`], for a task that runs until [`Self::end`].
+    pub(crate) fn spawn_essential(
+        self: &Arc<Self>,
+        name: &'static str,
+        thread: Thread,
+        task: impl Future<Output = ()> + Send + 'static,
+    ) {
+        let task = self.essential(name, thread, task);
+        self.services.lock().push(task);
+    }
+
+    /// Runs `work` on a clone of `input` until [`Self::end`], and again after each panic.
+    pub(crate) fn spawn_restarting<T: Clone + Send + Sync + 'static, F: Future<Output = ()> + Send + 'static>(
+        self: &Arc<Self>,
+        name: &'static str,
+        thread: Thread,
+        input: T,
+        work: impl Fn(T) -> F + Send + Sync + 'static,
+    ) {
+        let scope = self.clone();
+        let task = self.supervisor(thread).restarting_with(name, input, move |input| scope.enter(work(input)));
+        self.services.lock().push(task);
+    }
+
+    /// Stops the tasks that run until now.
     pub(crate) fn end(&self) {
-        for service in self.services.lock().drain(..) {
-            service.abort();
-        }
+        let services = std::mem::take(&mut *self.services.lock());
+        drop(services);
     }
 
     /// Runs the blocking `work` on a dedicated thread and waits for it. Returns `None` if the node stops first.
@@ -337,7 +377,8 @@ impl AsyncRuntime for NodeRuntime {
 
 #[cfg(test)]
 mod tests {
-    use mpss_runtime::BoxFuture;
+    use mpss_runtime::real::TokioClock;
+    use mpss_runtime::{BoxFuture, TaskHandle};
 
     use super::*;
 
@@ -377,7 +418,8 @@ mod tests {
     #[tokio::test]
     async fn nested_tasks_use_node_spawner_and_random_source() {
         let spawner = Arc::new(CountingSpawner { spawned: Mutex::new(0) });
-        let scope = NodeScope::new(spawner.clone(), Arc::new(FixedRandom));
+        let root = Supervisor::new(Arc::new(TokioClock::new()), spawner.clone());
+        let scope = NodeScope::new(&root, Arc::new(FixedRandom), Fatal::new(Arc::new(|_| {})));
         let drawn = scope
             .enter(async {
                 NodeRuntime::spawn(async {

@@ -42,7 +42,7 @@ use crate::network::service::{RpcHandler, Service};
 use crate::options::ReplicaOptions;
 use crate::peer_monitor::PeerMonitor;
 use crate::proposer::{Proposer, Queue};
-use crate::raft_runtime::NodeScope;
+use crate::raft_runtime::{NodeScope, Thread};
 use crate::replica::read_rounds::ReadRounds;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::scrub::Scrub;
@@ -99,10 +99,11 @@ impl ReplicaTasks {
     ) -> Result<Arc<Self>, StartError> {
         let clock = GroupClock::new(env.clock);
         let env = Env { clock: clock.clone(), ..env };
-        let scope = NodeScope::new(env.spawner.clone(), env.random.fork("raft"));
+        let fatal = Fatal::new(on_fatal);
+        let scope = NodeScope::new(&env.supervisor, env.random.fork("raft"), fatal.clone());
         let entered = scope.clone();
         entered
-            .enter(Self::assemble(options, env, clock, on_fatal, scope, observer))
+            .enter(Self::assemble(options, env, clock, fatal, scope, observer))
             .await
             .map_err(StartError::with_remedy)
     }
@@ -111,11 +112,10 @@ impl ReplicaTasks {
         options: ReplicaOptions,
         env: Env,
         clock: Arc<GroupClock>,
-        on_fatal: Arc<dyn Fn(String) + Send + Sync>,
+        fatal: Fatal,
         scope: Arc<NodeScope>,
         observer: Option<Arc<dyn ApplyObserver>>,
     ) -> Result<Arc<Self>, StartError> {
-        let fatal = Fatal::new(on_fatal);
         let supported_versions = options.supported_versions()?;
         // Disk reads block, so they run on a dedicated thread.
         let opening =
@@ -157,7 +157,7 @@ impl ReplicaTasks {
         let config = Arc::new(settings::raft_config(&options, suspect_log)?);
 
         let (feed, feeder) = feeder::channel(journal_store.clone());
-        scope.spawn_service_dedicated("journal feeder", feeder.run(env.clock.clone(), fatal.clone()));
+        scope.spawn_essential("journal feeder", Thread::Own, feeder.run(env.clock.clone(), fatal.clone()));
         let shared = Shared::new(state, env.clock.clone());
         let link = Arc::new(Link {
             transport: env.transport.clone(),
@@ -170,7 +170,7 @@ impl ReplicaTasks {
             raft_clock: scope.raft_clock.clone(),
             appends_paused: AtomicBool::new(false),
         });
-        scope.spawn_service_dedicated("disks", disks.keep(env.disk.clone(), disk_changes));
+        scope.spawn_essential("disks", Thread::Own, disks.keep(env.disk.clone(), disk_changes));
         let machine = Machine::new(Parts {
             shared: shared.clone(),
             snapshots: snapshots.clone(),
@@ -226,11 +226,18 @@ impl ReplicaTasks {
             rpc_timeout: options.election_max,
             installing: AtomicU32::new(0),
         });
-        let serving = env
+        let mut serving = env
             .transport
             .serve(Arc::new(RpcHandler(service)))
             .await
             .map_err(|source| StartError::Io { context: "serving the other replicas".to_owned(), source })?;
+        if let Some(listener) = serving.listener.take() {
+            scope.spawn_essential("replica listener", Thread::Shared, async move {
+                if let Some(panic) = listener.await.err().and_then(|error| error.try_into_panic().ok()) {
+                    std::panic::resume_unwind(panic);
+                }
+            });
+        }
         raft.run();
         if pristine && options.initial_members.keys().next() == Some(&options.node) {
             // Only the initial member with the lowest id initializes the group; two would create two logs.
@@ -290,16 +297,17 @@ impl ReplicaTasks {
             cipher: env.disk.cipher().clone(),
             permits: Arc::new(Semaphore::new(self.options.entries_in_flight_max.max(1))),
         };
-        self.scope.spawn_service("proposer", proposer.run());
+        self.scope.spawn_essential("proposer", Thread::Shared, proposer.run());
         let clock_poller = ClockPoller { replica: replica.clone(), rpc_timeout: self.options.election_max };
-        self.scope.spawn_service("clocks", clock_poller.run());
-        self.scope.spawn_service("disk space", self.disk_guard.clone().run(env.clock.clone()));
+        self.scope.spawn_restarting("clocks", Thread::Shared, clock_poller, ClockPoller::run);
+        let inputs = (self.disk_guard.clone(), env.clock.clone());
+        self.scope.spawn_restarting("disk space", Thread::Shared, inputs, |(guard, clock)| guard.run(clock));
         let peer_monitor = PeerMonitor {
             replica: replica.clone(),
             disk_guard: self.disk_guard.clone(),
             options: self.options.clone(),
         };
-        self.scope.spawn_service("peer monitor", peer_monitor.run());
+        self.scope.spawn_restarting("peer monitor", Thread::Shared, peer_monitor, PeerMonitor::run);
         let announcer = IncarnationAnnouncer {
             replica: replica.clone(),
             log: self.log.clone(),
@@ -312,7 +320,7 @@ impl ReplicaTasks {
                 .map_or(0, |last| last.index),
             rpc_timeout: self.options.election_max,
         };
-        self.scope.spawn_service("incarnations", announcer.run());
+        self.scope.spawn_essential("incarnations", Thread::Shared, announcer.run());
         let timekeeper = Timekeeper {
             replica: replica.clone(),
             shared: self.shared.clone(),
@@ -323,7 +331,7 @@ impl ReplicaTasks {
             cold_policy: self.options.cold_policy,
             digests: DigestVote { replica: replica.clone(), rpc_timeout: self.options.election_max },
         };
-        self.scope.spawn_service("timekeeper", timekeeper.run());
+        self.scope.spawn_restarting("timekeeper", Thread::Shared, timekeeper, Timekeeper::run);
         let version_raiser = VersionRaiser {
             replica: replica.clone(),
             shared: self.shared.clone(),
@@ -332,7 +340,7 @@ impl ReplicaTasks {
             rpc_timeout: self.options.election_max,
             propose_timeout: self.options.propose_timeout,
         };
-        self.scope.spawn_service("versions", version_raiser.run());
+        self.scope.spawn_restarting("versions", Thread::Shared, version_raiser, VersionRaiser::run);
         let file_scrubber = FileScrubber {
             replica: replica.clone(),
             disk_guard: self.disk_guard.clone(),
@@ -350,7 +358,7 @@ impl ReplicaTasks {
             leader_contact: self.leader_contact.clone(),
             election_max: self.options.election_max,
         };
-        self.scope.spawn_service("quorum", step_aside.run());
+        self.scope.spawn_restarting("quorum", Thread::Shared, step_aside, StepDown::run);
         let snapshot_scheduler = SnapshotScheduler {
             replica: replica.clone(),
             shared: self.shared.clone(),
@@ -361,7 +369,7 @@ impl ReplicaTasks {
             options: self.options.clone(),
             backup_progress: self.backup_progress.clone(),
         };
-        self.scope.spawn_service("archivist", snapshot_scheduler.run());
+        self.scope.spawn_restarting("snapshots", Thread::Shared, snapshot_scheduler, SnapshotScheduler::run);
         self.start_journal_tasks();
         if gate.is_suspect() {
             let (raft, initial_members) = (self.raft.clone(), self.options.initial_members.clone());
@@ -386,7 +394,7 @@ impl ReplicaTasks {
                 leader_timeout: self.options.election_max,
                 deadline: self.options.election_max,
             };
-            self.scope.spawn_service("suspect", resolver.run());
+            self.scope.spawn_essential("suspect log", Thread::Shared, resolver.run());
         }
     }
 
@@ -403,7 +411,7 @@ impl ReplicaTasks {
             scrub: scrub.clone(),
             backup_lock: Arc::default(),
         };
-        scope.spawn_service("journal filler", filler.run());
+        scope.spawn_restarting("journal filler", Thread::Shared, filler, Filler::run);
         let scrub = JournalScrub {
             store: store.clone(),
             peers,
@@ -411,9 +419,11 @@ impl ReplicaTasks {
             scope: scope.clone(),
             scrub: scrub.clone(),
         };
-        scope.spawn_service("journal scrub", scrub.run());
-        let archive = archive::keep(store.clone(), shared.clone(), scope.clone(), clock.clone(), self.options.clone());
-        scope.spawn_service("journal archive", archive);
+        scope.spawn_restarting("journal scrub", Thread::Shared, scrub, JournalScrub::run);
+        let inputs = (store.clone(), shared.clone(), scope.clone(), clock.clone(), self.options.clone());
+        scope.spawn_restarting("journal archive", Thread::Shared, inputs, |(store, shared, scope, clock, options)| {
+            archive::keep(store, shared, scope, clock, options)
+        });
     }
 
     /// Spawns the tasks of [`crate::Replica::start_backup`].
@@ -440,9 +450,11 @@ impl ReplicaTasks {
             failures: Default::default(),
         });
         for (name, part) in [("backup journal", Part::Journal), ("backup blobs", Part::Blobs), ("backup", Part::Log)] {
-            self.scope.spawn_service_dedicated(name, writer.clone().run(part));
+            self.scope.spawn_restarting(name, Thread::Own, writer.clone(), move |writer| writer.run(part));
         }
-        self.scope.spawn_service_dedicated("backup scrub", backup::scrub::run(writer, self.scrub.clone()));
+        let inputs = (writer, self.scrub.clone());
+        self.scope
+            .spawn_restarting("backup scrub", Thread::Own, inputs, |(writer, scrub)| backup::scrub::run(writer, scrub));
         progress
     }
 

@@ -12,7 +12,7 @@ use crate::fatal::Fatal;
 use crate::log::store::LogStore;
 use crate::machine::Raft;
 use crate::proposer::Queue;
-use crate::raft_runtime::NodeScope;
+use crate::raft_runtime::{NodeScope, Thread};
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::types::{RaftLogId, Types};
 
@@ -45,7 +45,7 @@ pub(crate) fn follow(
     let fatal = fatal.clone();
     let queue = queue.clone();
     let closing = closing.clone();
-    scope.spawn_service("status", async move {
+    scope.spawn_essential("status", Thread::Shared, async move {
         let mut metrics = raft.metrics();
         let mut membership_at: Option<Option<RaftLogId>> = None;
         loop {

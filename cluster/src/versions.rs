@@ -101,6 +101,7 @@ pub(crate) async fn query(
 }
 
 /// Leader task that polls the replicas' version ranges and raises the active version.
+#[derive(Clone)]
 pub(crate) struct VersionRaiser {
     pub(crate) replica: TaskContext,
     pub(crate) shared: Arc<Shared>,

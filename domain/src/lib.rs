@@ -30,6 +30,7 @@ pub mod controls;
 pub mod corporate;
 pub mod directory;
 pub mod fulfilment;
+pub mod jobs;
 pub mod ledger;
 pub mod machine;
 pub mod nation;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{Either, join, select};
 use mpss_domain::ProvinceId;
+use mpss_runtime::OnDrop;
 use mpss_runtime::{Clock, Spawner};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
@@ -87,6 +88,12 @@ impl Queue {
 
     /// Sends batches until no call waits.
     async fn run(self: Arc<Self>) {
+        // After a panic, the next call must start this task again.
+        let _ends = OnDrop(|| {
+            if std::thread::panicking() {
+                self.waiting.lock().has_task = false;
+            }
+        });
         while let Some(batch) = self.next_batch() {
             let is_full = batch.is_full;
             let (hold, released) = oneshot::channel();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::{Clock, Disk, Random, Spawner, Transport};
+use crate::{Clock, Disk, Random, Spawner, Supervisor, Transport};
 
 /// All of a node's sources of nondeterminism, injected so that the simulator can replace them.
 #[derive(Clone)]
@@ -11,12 +11,33 @@ pub struct Env {
     pub clock: Arc<dyn Clock>,
     /// Source of randomness.
     pub random: Arc<dyn Random>,
-    /// Spawner of the node's tasks.
+    /// Spawner of tasks that serve one connection, request or step.
     pub spawner: Arc<dyn Spawner>,
+    /// Owner of all other tasks.
+    pub supervisor: Supervisor,
     /// The node's data directory.
     pub disk: Arc<dyn Disk>,
     /// The network between replicas.
     pub transport: Arc<dyn Transport>,
+}
+
+impl Env {
+    /// Creates an environment with a new supervision tree, whose tasks all run on `spawner`.
+    ///
+    /// # Panics
+    /// If called outside a tokio runtime.
+    #[must_use]
+    pub fn new(
+        clock: Arc<dyn Clock>,
+        random: Arc<dyn Random>,
+        spawner: Arc<dyn Spawner>,
+        disk: Arc<dyn Disk>,
+        transport: Arc<dyn Transport>,
+    ) -> Self {
+        let supervisor = Supervisor::new(clock.clone(), spawner);
+        transport.report_to(&supervisor);
+        Self { clock, random, spawner: supervisor.spawner(), supervisor, disk, transport }
+    }
 }
 
 impl std::fmt::Debug for Env {

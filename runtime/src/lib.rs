@@ -14,10 +14,12 @@ mod keyed_disk;
 pub mod memory;
 pub mod movable_clock;
 pub mod node_name;
+mod on_drop;
 pub mod random;
 pub mod real;
 pub mod slots;
 pub mod spawn;
+pub mod supervision;
 pub mod testing;
 pub mod transport;
 
@@ -28,9 +30,11 @@ pub use env::Env;
 pub use keyed_disk::with_cipher;
 pub use movable_clock::MovableClock;
 pub use node_name::NodeName;
+pub use on_drop::OnDrop;
 pub use random::Random;
 pub use slots::{Slot, Slots};
 pub use spawn::{Spawner, TaskHandle};
+pub use supervision::{Supervised, Supervisor};
 pub use transport::{CallError, Handler, Transport};
 
 /// A boxed `Send` future.

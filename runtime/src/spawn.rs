@@ -1,5 +1,6 @@
 //! Task spawning. All tasks of a node are tracked, so that a simulated crash can abort them.
 
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
@@ -23,7 +24,10 @@ pub trait Spawner: Send + Sync + 'static {
 
 impl dyn Spawner {
     /// Runs `work` at the lowest priority, one job per name at a time (decision 0500). The job is skipped if the caller
-    /// is cancelled before it starts. Returns `None` if it panics or the node stops first.
+    /// is cancelled before it starts. Returns `None` if the node stops first.
+    ///
+    /// # Panics
+    /// If `work` does, so that the caller's request or job fails.
     pub async fn long_work<R: Send + 'static>(
         &self,
         name: &'static str,
@@ -32,11 +36,11 @@ impl dyn Spawner {
         let (done, finished) = oneshot::channel();
         let task = async move {
             if !done.is_closed() {
-                let _ = done.send(work());
+                let _ = done.send(catch_unwind(AssertUnwindSafe(work)));
             }
         };
         self.spawn_low_priority(name, Box::pin(task));
-        finished.await.ok()
+        finished.await.ok().map(|result| result.unwrap_or_else(|panic| resume_unwind(panic)))
     }
 
     /// Runs blocking `work`, such as disk I/O, to completion on its own thread. Returns `None` if it panics or the node

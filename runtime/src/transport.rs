@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::Supervisor;
 use crate::{BoxFuture, NodeName};
 
 /// Why a call has no response, and whether it may have been executed.
@@ -21,6 +22,9 @@ pub enum CallError {
 /// RPC between replicas, with many calls in flight at once. Requests on the same connection are **started** by the
 /// handler in the order they were sent; responses may be reordered.
 pub trait Transport: Send + Sync + 'static {
+    /// Lists the connections that are opened from now on in a supervision tree, which then reports their panics.
+    fn report_to(&self, _supervisor: &Supervisor) {}
+
     /// Sends `request` to replica `to` at `address` and waits up to `timeout` for the response. The request is queued
     /// immediately, not when the future is first polled.
     fn call(
@@ -49,12 +53,14 @@ pub trait Handler: Send + Sync + 'static {
 /// Stops serving when dropped.
 pub struct ServeGuard {
     stop: Option<Box<dyn FnOnce() + Send + Sync>>,
+    /// The task that accepts connections, if the transport has one.
+    pub listener: Option<tokio::task::JoinHandle<()>>,
 }
 
 impl ServeGuard {
     /// Creates a guard that calls `stop` when dropped.
     pub fn new(stop: impl FnOnce() + Send + Sync + 'static) -> Self {
-        Self { stop: Some(Box::new(stop)) }
+        Self { stop: Some(Box::new(stop)), listener: None }
     }
 }
 

@@ -97,6 +97,7 @@ impl Peers {
 }
 
 /// Task that rebuilds the index, repairs damaged records and copies missing ones.
+#[derive(Clone)]
 pub(crate) struct Filler {
     pub(crate) store: JournalStore,
     pub(crate) peers: Peers,

@@ -40,6 +40,7 @@ impl JournalStore {
 }
 
 /// Task that scrubs the journal.
+#[derive(Clone)]
 pub(crate) struct JournalScrub {
     pub(crate) store: JournalStore,
     pub(crate) peers: Peers,

@@ -21,7 +21,7 @@ use super::writer::{self, Item, Position, Spares, Writer};
 use super::{base_segment, newest_segment, suspect_mark};
 use crate::errors::StartError;
 use crate::fatal::Fatal;
-use crate::raft_runtime::NodeScope;
+use crate::raft_runtime::{NodeScope, Thread};
 use crate::stored::{SegmentStart, SuspectMark, VoteRow};
 use crate::types::{RaftEntry, RaftLogId, RaftMembership, RaftVote, Types};
 
@@ -254,8 +254,9 @@ impl OpenedLog {
     pub(crate) fn start(self, scope: &Arc<NodeScope>) -> LogStore {
         let (disk, spares) = (self.writer.disk.clone(), self.writer.spares.clone());
         let spare_task = writer::make_spares(disk, spares, self.writer.segment_bytes, self.spare_requests);
-        scope.spawn_dedicated("log spares", spare_task);
-        scope.spawn_dedicated("log writer", self.writer.run(self.queue));
+        // Both end by themselves once the log is closed.
+        scope.essential("log spares", Thread::Own, spare_task).detach();
+        scope.essential("log writer", Thread::Own, self.writer.run(self.queue)).detach();
         self.store
     }
 }

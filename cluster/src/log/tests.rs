@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::real::{FileDisk, OsRandom, TokioSpawner};
-use mpss_runtime::{Disk, Spawner};
+use mpss_runtime::{Disk, Supervisor};
 use openraft::storage::{IOFlushed, RaftLogStorage, RaftLogStorageExt};
 use openraft::{RaftLogReader, StorageError};
 use parking_lot::Mutex;
@@ -36,12 +36,17 @@ struct RunningLog {
     fatal: Arc<Mutex<Option<String>>>,
 }
 
+fn scope_on(spawner: &Arc<TokioSpawner>, fatal: &Fatal) -> Arc<NodeScope> {
+    let root = Supervisor::new(Arc::new(mpss_runtime::real::TokioClock::new()), spawner.clone());
+    NodeScope::new(&root, Arc::new(OsRandom), fatal.clone())
+}
+
 async fn open_on(disk: Arc<dyn Disk>) -> Result<RunningLog, StartError> {
     let reason_slot = Arc::new(Mutex::new(None));
     let sink = reason_slot.clone();
     let fatal = Fatal::new(Arc::new(move |reason| *sink.lock() = Some(reason)));
     let spawner = Arc::new(TokioSpawner::new());
-    let scope = NodeScope::new(spawner.clone() as Arc<dyn Spawner>, Arc::new(OsRandom));
+    let scope = scope_on(&spawner, &fatal);
     let opened = LogStore::open(disk, SEGMENT_BYTES, fatal).await?;
     let suspect_log = opened.suspect_log.is_some();
     Ok(RunningLog { store: opened.start(&scope), suspect_log, spawner, fatal: reason_slot })
@@ -501,8 +506,8 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
             None => Device::default().open(),
         };
         let spawner = Arc::new(TokioSpawner::new());
-        let scope = NodeScope::new(spawner.clone() as Arc<dyn Spawner>, Arc::new(OsRandom));
         let fatal = Fatal::new(Arc::new(|_| {}));
+        let scope = scope_on(&spawner, &fatal);
         let opened = LogStore::open(root.subdir("log").await.unwrap(), SEGMENT_BYTES, fatal.clone()).await.unwrap();
         let log = opened.start(&scope);
         let supported_versions = SupportedVersions::everything();
@@ -514,7 +519,7 @@ impl openraft::testing::log::StoreBuilder<Types, LogStore, Machine, Guard> for B
                 .await
                 .unwrap();
         let (feed, feeder) = feeder::channel(journal_store);
-        scope.spawn_service_dedicated("feeder", feeder.run(clock.clone(), fatal.clone()));
+        scope.spawn_essential("feeder", crate::raft_runtime::Thread::Own, feeder.run(clock.clone(), fatal.clone()));
         let machine = Machine::new(Parts {
             shared: Shared::new(mpss_domain::State::new(province), clock),
             snapshots: Arc::new(snapshots),

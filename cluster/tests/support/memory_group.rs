@@ -80,13 +80,13 @@ impl MemoryGroup {
     /// Returns the environment of one machine, and the spawner that can abort its tasks.
     pub fn machine(&self, node: u64, device: &Device, address: &str) -> (Env, Arc<TokioSpawner>) {
         let spawner = Arc::new(TokioSpawner::new());
-        let env = Env {
-            clock: Arc::new(self.clock.ahead_by(self.ahead_ms.get(&node).copied().unwrap_or_default())),
-            random: self.random.fork(address),
-            spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
-            disk: with_cipher(device.open(), &self.cipher),
-            transport: self.network.transport(NodeName { province: province().code(), number: node }, address),
-        };
+        let env = Env::new(
+            Arc::new(self.clock.ahead_by(self.ahead_ms.get(&node).copied().unwrap_or_default())),
+            self.random.fork(address),
+            Arc::new(SingleThreadSpawner(spawner.clone())),
+            with_cipher(device.open(), &self.cipher),
+            self.network.transport(NodeName { province: province().code(), number: node }, address),
+        );
         (env, spawner)
     }
 

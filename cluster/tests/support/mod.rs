@@ -115,13 +115,13 @@ impl TcpGroup {
         let fatal = Arc::new(Mutex::new(None));
         let mut options = ReplicaOptions::new(node, province(), initial_members);
         (self.tune)(&mut options);
-        let env = Env {
-            clock: Arc::new(self.clock.clone()),
-            random: self.random.fork("node"),
-            spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
-            disk: Arc::new(disk),
+        let env = Env::new(
+            Arc::new(self.clock.clone()),
+            self.random.fork("node"),
+            Arc::new(SingleThreadSpawner(spawner.clone())),
+            Arc::new(disk),
             transport,
-        };
+        );
         let replica = Replica::start(options, env, keep(&fatal)).await?;
         self.closed.insert(node, Box::pin(closed.closed()));
         self.nodes.insert(node, Node { replica, spawner, fatal });

@@ -267,4 +267,14 @@ mutants! {
         /// Snapshots and log files are pruned although a gap of the journal needs them.
         NeededLogPruned "needed-log-pruned",
     }
+
+    /// Panics that a province must survive. The development binary plants them for tests and drills.
+    PANICS {
+        /// The end of a freeze panics in `apply`, after it has changed the account.
+        UnfreezePanics "unfreeze-panics",
+        /// A cash top-up of 6.66 yuan panics in `apply`.
+        TopUpPanics "top-up-panics",
+        /// Every backtest panics.
+        BacktestPanics "backtest-panics",
+    }
 }

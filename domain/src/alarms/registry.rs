@@ -127,6 +127,8 @@ alarms! {
     BlocklistAnnounced "blocklist_announced" Major 10 any "全国黑名单条目即将生效" "National blocklist entries announced";
     QuotaNearLimit "quota_near_limit" Minor 10 any "配额即将用尽" "Quota nearly used up";
     TransferUnanswered "transfer_unanswered" Major 10 any "跨省转账长期未应答" "Transfer unanswered";
+    TaskFailed "task_failed" Major 0 any "后台任务异常退出" "Task failed";
+    JobFailed "job_failed" Major 10 any "后台作业多次失败，已停止" "Job given up";
 }
 
 impl AlarmCode {

@@ -104,6 +104,7 @@ pub use crate::fulfilment::pin_cards::load::LoadCards;
 pub use crate::fulfilment::pin_cards::reveal::RevealCards;
 pub use crate::fulfilment::shipping::steps::{RecordReceipt, RecordShipment};
 pub use crate::fulfilment::tickets::admit::CheckTicket;
+pub use crate::jobs::Job;
 pub use crate::machine::acknowledge::AcknowledgeEffects;
 pub use crate::machine::compare_digest::CompareDigest;
 pub use crate::machine::raise_version::RaiseVersion;
@@ -455,6 +456,7 @@ commands! {
     plain ReserveUpload(ReserveUpload) => crate::quotas::uploads::reserve_upload;
     staff ResolveTransfer(ResolveTransfer) => accounts::resolve_transfer::resolve_transfer;
     staff CorrectPosition(CorrectPosition) => accounting::days::correction::correct_position;
+    plain RecordJobFailure(Job) => crate::jobs::failures::record_failure;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

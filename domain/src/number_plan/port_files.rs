@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::accounts::lines::events;
 use crate::base::refusal::Refusal;
+use crate::jobs::{Job, failures};
 use crate::number_plan::{Operator, Port, PortFile, PortFileSummary, PortedNumber};
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::permissions::Permission;
@@ -46,6 +47,9 @@ pub(crate) fn import_port_file(
 ) -> Result<Outcome, Refusal> {
     if summary.ports == 0 {
         return Err(Refusal::PortFileInvalid);
+    }
+    if let Some(stuck) = state.port_files().iter().find(|file| !file.is_done()).map(|file| file.number) {
+        failures::forget_failures(state, Job::PortFile(stuck));
     }
     let files = Arc::make_mut(&mut state.number_plan.port_files);
     let number = files.last().map_or(1, |last| last.number + 1);

@@ -42,6 +42,7 @@ use crate::fulfilment::payment_codes::PaymentCodes;
 use crate::fulfilment::pin_cards::Vault;
 use crate::fulfilment::shipping::Shipping;
 use crate::fulfilment::tickets::Tickets;
+use crate::jobs::FailedJobs;
 use crate::ledger::TrialBalance;
 use crate::ledger::books::Books;
 use crate::nation::NationRows;
@@ -137,6 +138,7 @@ pub struct State {
     pub(crate) corporate: CorporateRows,
     pub(crate) compliance: ComplianceRows,
     pub(crate) policy_rows: Arc<PolicyRows>,
+    pub(crate) failed_jobs: Arc<FailedJobs>,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -204,6 +206,7 @@ impl State {
             corporate: CorporateRows::default(),
             compliance: ComplianceRows::default(),
             policy_rows: Arc::default(),
+            failed_jobs: Arc::default(),
             entry: Entry::default(),
         }
     }

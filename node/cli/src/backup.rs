@@ -12,7 +12,7 @@ use mpss_cluster::backup::{
     BackupError, BackupOptions, BackupPosition, IDENTITY, LogEnd, Point, Tolerance, log_end, restore, verify,
 };
 use mpss_config::Settings;
-use mpss_core::context::replica_options;
+use mpss_core::context::{Context, replica_options};
 use mpss_core::env::real_env;
 use mpss_domain::LogTime;
 use mpss_runtime::real::FileDisk;
@@ -37,20 +37,25 @@ const PRESENCE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Starts the continuous backup if one is configured, and returns its directory. An unusable directory raises an alarm
 /// and is retried: a broken share must not stop every node that restarts.
-pub fn start_backup(settings: &Settings, replica: &Replica) -> Option<PathBuf> {
+pub fn start_backup(context: &Context) -> Option<PathBuf> {
+    let Context { settings, replica, .. } = context;
     if settings.backup.dir.is_empty() {
         return None;
     }
     let dir = mpss_core::context::backup_dir(settings, replica);
     let (snapshot_interval, snapshots_retained) =
         (settings.backup.snapshot_interval(), settings.backup.snapshots_retained);
-    let (replica, path) = (replica.clone(), dir.clone());
     replica.expect_backup();
-    let _opens = tokio::spawn(async move {
-        let disk = open_when_usable(&path, &replica).await;
-        // The task logs its own errors and continues.
-        drop(replica.start_backup(BackupOptions { disk, snapshot_interval, snapshots_retained }));
-        tracing::info!(dir = %path.display(), "backup started");
+    // The backup's own tasks outlive a restart of this one.
+    let inputs = (replica.clone(), dir.clone(), Arc::new(tokio::sync::OnceCell::new()));
+    let watcher = context.env.supervisor.restarting_with("backup directory", inputs, move |(replica, path, started)| async move {
+        let start = || async {
+            let disk = open_when_usable(&path, &replica).await;
+            // The tasks log their own errors and continue.
+            drop(replica.start_backup(BackupOptions { disk, snapshot_interval, snapshots_retained }));
+            tracing::info!(dir = %path.display(), "backup started");
+        };
+        started.get_or_init(start).await;
         // The writer only appends, so it would report success on a share that was emptied or replaced.
         let identity = path.join(IDENTITY);
         loop {
@@ -59,6 +64,7 @@ pub fn start_backup(settings: &Settings, replica: &Replica) -> Option<PathBuf> {
             let _request = replica.scrub().request();
         }
     });
+    watcher.detach();
     Some(dir)
 }
 

@@ -27,6 +27,11 @@ pub(super) fn run(command: &RiskSubcommand, printer: &mut Printer) -> Result<(),
     let finished = follow(&node, number, &bar);
     bar.finish_and_clear();
     let backtest = finished?;
+    if backtest.status == BacktestStatus::Failed {
+        return Err(Failure::check(format!(
+            "backtest {number} has failed because of a bug; the leader's log has the reason"
+        )));
+    }
     if backtest.status != BacktestStatus::Done {
         return Err(Failure::check(format!("backtest {number} was stopped by a later one; run it again")));
     }

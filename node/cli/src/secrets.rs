@@ -102,9 +102,13 @@ pub(super) async fn watch(client: Client, context: Context, settings: Settings, 
     let mut status = context.replica.watch();
     let mut was_compared = false;
     let (settings, confirmed) = (Arc::new(settings), tokio::sync::watch::Sender::new(()));
-    for dir in dirs {
-        tokio::spawn(store_when_confirmed(dir, settings.clone(), confirmed.subscribe()));
-    }
+    let start_storing = |dir| {
+        let inputs = (dir, settings.clone(), confirmed.subscribe());
+        context.env.supervisor.restarting_with("fingerprints", inputs, |(dir, settings, confirmed)| {
+            store_when_confirmed(dir, settings, confirmed)
+        })
+    };
+    let _storing: Vec<_> = dirs.into_iter().map(start_storing).collect();
     loop {
         if status.wait_for(|status| status.leader.is_some()).await.is_err() {
             // The node is shutting down.

@@ -2,10 +2,12 @@
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_client::Client;
 use mpss_config::Settings;
+use mpss_core::actors::worker::worker;
 use mpss_core::context::Context;
 use mpss_core::env::real_env;
 use mpss_core::staff::StaffAuth;
@@ -16,7 +18,8 @@ use mpss_server::node::{Listeners, Node, NodeError, NodeTls};
 use mpss_server::telemetry::{LogTarget, NodeMetrics, start_logs};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::json;
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::{Mutex, mpsc};
 
 use super::arguments::ServeArguments;
 use super::exit::{Failure, error_chain};
@@ -79,7 +82,8 @@ async fn serve(
     let starting = systemd::Starting::begin();
     let listeners = Listeners::bind(&settings).map_err(failure)?;
     let Listeners { public, peer, portal, restricted, tls } = &listeners;
-    renew_at_hangup(tls.clone())?;
+    let hangup =
+        signal(SignalKind::hangup()).map_err(|error| Failure::start(format!("cannot listen for SIGHUP: {error}")))?;
     let peer_scheme = if tls.is_on() { "https" } else { "http" };
     let scheme = if tls.secures_api() { "https" } else { "http" };
     // A listener on loopback cannot be reached under the node's name.
@@ -97,6 +101,9 @@ async fn serve(
     let (public_address, peer_address) = (shown(address(public)?), shown(address(peer)?));
     let env = real_env(&settings, tls.with_replicas(&settings)).await.map_err(|error| failure(error.into()))?;
     let env = Env { clock: extension.wrap_clock(env.clock.clone()), ..env };
+    let supervisor = env.supervisor.clone();
+    let inputs = (Arc::new(Mutex::new(hangup)), tls.clone());
+    let _renews = supervisor.restarting_with("SIGHUP", inputs, |(hangup, tls)| renew_at_hangup(hangup, tls));
     let (province, number) = (settings.node.province.clone(), settings.node.number);
     let raft_address = shown(settings.listen.raft);
     let others = Client::new("node", tls.link());
@@ -108,10 +115,18 @@ async fn serve(
     let shared = settings.clone();
     let node = Node::start(settings, env, listeners).await.map_err(failure)?;
     let mut dirs = vec![shared.node.data_dir.clone()];
-    dirs.extend(backup::start_backup(&shared, &node.context().replica));
-    let _explains = tokio::spawn(leader_wait::explain(others.clone(), node.context().replica.clone(), shared.clone()));
-    let other_secrets = secrets::watch(others, node.context().clone(), shared, dirs);
-    let _notes = tokio::spawn(audit_event(node.context().clone(), "start"));
+    dirs.extend(backup::start_backup(node.context()));
+    let inputs = (others.clone(), node.context().replica.clone(), shared.clone());
+    let _explains = supervisor.restarting_with("leader wait", inputs, |(client, replica, settings)| {
+        leader_wait::explain(client, replica, settings)
+    });
+    let (wrong_secret, mut wrong_secrets) = mpsc::unbounded_channel();
+    let _compares = worker("secrets", node.context(), move |context| {
+        let watching = secrets::watch(others.clone(), context, shared.clone(), dirs.clone());
+        let wrong_secret = wrong_secret.clone();
+        async move { drop(wrong_secret.send(watching.await)) }
+    });
+    let _audits = worker("start record", node.context(), |context| audit_event(context, "start"));
     extension.on_start(node.context())?;
     if let Some(path) = &arguments.ready_file {
         let mut ready = json!({
@@ -130,14 +145,14 @@ async fn serve(
          {peer_scheme}://{peer_address} raft {raft_address}{pages}"
     ));
     drop(starting);
-    let running = systemd::Running::begin(&node.context().replica);
+    let running = systemd::Running::begin(node.context());
     tokio::select! {
         biased;
         reason = node.wait_fatal() => {
             node.fail(&reason).await;
             Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}")))
         }
-        reason = other_secrets => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}"))),
+        Some(reason) = wrong_secrets.recv() => Err(Failure::stopped(format!("node {number} of province {province} stopped on a fatal error: {reason}"))),
         signal = stop.wait() => {
             tracing::info!(signal, "stopping");
             running.stop().await;
@@ -178,15 +193,11 @@ fn raise_open_file_limit() {
     }
 }
 
-fn renew_at_hangup(tls: NodeTls) -> Result<(), Failure> {
-    let mut hangup =
-        signal(SignalKind::hangup()).map_err(|error| Failure::start(format!("cannot listen for SIGHUP: {error}")))?;
-    tokio::spawn(async move {
-        while hangup.recv().await.is_some() {
-            tls.renew();
-        }
-    });
-    Ok(())
+async fn renew_at_hangup(hangup: Arc<Mutex<Signal>>, tls: NodeTls) {
+    let mut hangup = hangup.lock().await;
+    while hangup.recv().await.is_some() {
+        tls.renew();
+    }
 }
 
 fn address(listener: &TcpListener) -> Result<SocketAddr, Failure> {

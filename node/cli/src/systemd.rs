@@ -5,6 +5,9 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use mpss_cluster::{Replica, ReplicaStatus, Role};
+use mpss_core::actors::worker::worker;
+use mpss_core::context::Context;
+use mpss_runtime::Supervised;
 use mpss_server::telemetry::ProcessUsage;
 use sd_notify::NotifyState;
 
@@ -73,23 +76,22 @@ impl Drop for Starting {
 }
 
 /// Reports a started node as ready, then its role, and keeps the watchdog from firing while the node makes progress.
-pub(super) struct Running(Option<tokio::task::JoinHandle<()>>);
+pub(super) struct Running(Option<Supervised>);
 
 impl Running {
     /// Reports that the log and the listeners are open. It does not wait for a leader: the first node of a group would
     /// never finish starting.
-    pub(super) fn begin(replica: &Replica) -> Self {
+    pub(super) fn begin(context: &Context) -> Self {
         notify(&[NotifyState::Ready]);
         // A task on the node's workers, so that it falls silent if they are all blocked.
-        Self(is_supervised().then(|| tokio::spawn(report(replica.clone()))))
+        Self(is_supervised().then(|| worker("watchdog", context, |context| report(context.replica))))
     }
 
     /// Reports that the node is shutting down.
     pub(super) async fn stop(self) {
         if let Some(task) = self.0 {
-            task.abort();
             // No earlier status may arrive after the last one.
-            let _ = task.await;
+            task.stop().await;
         }
         notify(&[NotifyState::Stopping, NotifyState::Status("stopping")]);
     }

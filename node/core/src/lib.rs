@@ -29,6 +29,7 @@ pub mod go_live;
 pub mod home;
 pub mod home_keys;
 pub mod isag_sps;
+pub mod jobs;
 pub mod nation;
 pub mod outbox;
 mod password_request;

@@ -9,8 +9,9 @@ use mpss_cluster::{MembershipError, ReplicaStatus, Role};
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::directory::Directory;
+use mpss_runtime::Supervised;
 
-use crate::actors::tasks::Task;
+use crate::actors::worker::worker;
 use crate::alarms;
 use crate::context::Context;
 use crate::drain::Drain;
@@ -165,10 +166,8 @@ pub fn hand_over(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>
 
 /// Starts the task that audits each leader and each set of members, and that hands over the leadership if this node is
 /// elected while it drains. Dropping the task stops it.
-#[must_use]
-pub fn start(context: &Context) -> Task {
-    let own = context.clone();
-    Task::keep_running(&context.env, "topology", move || watch_group(own.clone()))
+pub fn start(context: &Context) -> Supervised {
+    worker("topology", context, watch_group)
 }
 
 async fn watch_group(context: Context) {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use mpss_config::Settings;
-use mpss_core::actors::tasks::Task;
+use mpss_core::actors::worker::worker;
 use mpss_core::context::{Context, StartupError, context};
 use mpss_core::external::ExternalSystems;
 use mpss_core::home::Home;
@@ -23,7 +23,7 @@ use mpss_core::supervision::Tree;
 use mpss_core::{service_levels, topology};
 use mpss_pages::knowledge_base::{KnowledgeBase, LoadError};
 use mpss_routing::PlanFileError;
-use mpss_runtime::Env;
+use mpss_runtime::{Env, Supervised};
 use tokio::sync::watch;
 
 use crate::capabilities::CAPABILITIES;
@@ -96,9 +96,6 @@ pub enum NodeError {
     /// The node's context cannot be created.
     #[error(transparent)]
     Startup(#[from] StartupError),
-    /// The actors cannot start.
-    #[error("the node's actors cannot start")]
-    Actors(#[from] ractor::SpawnErr),
 }
 
 /// Checks the authentication mode and reads the files that a start would read, apart from the data directory.
@@ -120,13 +117,13 @@ pub struct Node {
     servers: servers::Servers,
     actors: Tree,
     smsc: SmscSession,
-    _gauges: Task,
+    _gauges: Supervised,
     /// `None` in a simulated node, which saves no measurements.
-    service_levels: Option<Task>,
-    directory: Option<Task>,
-    _trace_export: Option<Task>,
-    topology: Option<Task>,
-    _runtime_lag: Option<Task>,
+    service_levels: Option<Supervised>,
+    directory: Option<Supervised>,
+    _trace_export: Option<Supervised>,
+    topology: Option<Supervised>,
+    _runtime_lag: Option<Supervised>,
     alarm_delivery: Option<AlarmDelivery>,
     fatal: watch::Receiver<Option<String>>,
 }
@@ -206,17 +203,17 @@ impl Node {
             // Keep only the first error.
             fatal_sender.send_if_modified(|known| known.is_none() && known.replace(reason.clone()).is_none());
         });
-        let context = context(settings, env, &external, hook.clone()).await?;
+        let context = context(settings, env, &external, hook).await?;
         let home = Home::new(context.clone());
         let serving = Serving::new(context.clone(), home.clone());
         plan::start_installing(&context, number_plan);
         if context.settings.auth.is_development() {
-            context.env.spawner.spawn("built-in users", Box::pin(built_in::provision(context.clone())));
+            worker("built-in users", &context, built_in::provision).detach();
         } else {
             initial_staff::start_creating(&context);
         }
         let jobs: Vec<_> = CAPABILITIES.iter().flat_map(|capability| capability.jobs).copied().collect();
-        let actors = Tree::start(&context, &external, &jobs, hook).await?;
+        let actors = Tree::start(&context, &external, &jobs);
         let services = Services::new(&context, home, serving, &help);
         let gauges = gauges::start(&context);
         Ok((
@@ -291,8 +288,7 @@ impl Node {
 
     /// Stops the node immediately, like a crash. Its remaining tasks end with its spawner.
     pub fn kill(self) {
-        self.servers.abort();
-        self.actors.kill();
+        drop(self);
     }
 }
 

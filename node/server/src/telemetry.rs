@@ -299,7 +299,7 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_trace_spans_exported_total", "Spans that the OpenTelemetry collector has accepted"),
     ("mpss_trace_spans_dropped_total", "Spans that were not recorded or not exported, by reason"),
     ("mpss_trace_requests_limited_total", "Requests whose sampled traceparent exceeded the limit on requested traces"),
-    ("mpss_actor_restarts_total", "Actor restarts after a failure, by actor"),
+    ("mpss_task_failures_total", "Panics and other failures of tasks, by task"),
 ];
 
 /// HELP of the histograms.

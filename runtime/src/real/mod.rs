@@ -29,5 +29,5 @@ use crate::{Env, Spawner, Transport};
 /// Fails if the directory is locked or cannot be opened.
 pub fn env_over(data_dir: &Path, transport: Arc<dyn Transport>, spawner: Arc<dyn Spawner>) -> std::io::Result<Env> {
     let disk = FileDisk::open(data_dir)?;
-    Ok(Env { clock: Arc::new(TokioClock::new()), random: Arc::new(OsRandom), spawner, disk: Arc::new(disk), transport })
+    Ok(Env::new(Arc::new(TokioClock::new()), Arc::new(OsRandom), spawner, Arc::new(disk), transport))
 }

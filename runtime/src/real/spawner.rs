@@ -183,11 +183,12 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[tokio::test]
-    async fn long_work_is_serialised_at_lowest_priority_and_contains_panics() {
+    async fn long_work_is_serialised_at_lowest_priority_and_passes_panics_on() {
         let priority = || rustix::process::getpriority_process(None).expect("a priority");
         let (before, real) = (priority(), TokioSpawner::new());
         let (spawner, lock): (&dyn Spawner, _) = (&real, real.lock_for("looks"));
-        assert_eq!(spawner.long_work("fails", || -> u8 { panic!("on purpose") }).await, None);
+        let failing = std::panic::AssertUnwindSafe(spawner.long_work("fails", || -> u8 { panic!("on purpose") }));
+        assert!(futures::FutureExt::catch_unwind(failing).await.is_err());
         let observed = spawner.long_work("looks", move || (priority(), lock.try_lock().is_err())).await;
         assert_eq!(observed, Some((19, true)));
         assert_eq!(priority(), before, "of the caller");

@@ -144,13 +144,13 @@ impl TestNode {
         let mut settings = settings(dir.path(), transport.local_addr());
         change(&mut settings);
         let clock = VirtualClock::default();
-        let env = Env {
-            clock: Arc::new(clock.clone()),
-            random: Arc::new(TestRandom::default()),
-            spawner: Arc::new(SingleThreadSpawner(spawner.clone())),
-            disk: Arc::new(FileDisk::open(dir.path()).unwrap()),
+        let env = Env::new(
+            Arc::new(clock.clone()),
+            Arc::new(TestRandom::default()),
+            Arc::new(SingleThreadSpawner(spawner.clone())),
+            Arc::new(FileDisk::open(dir.path()).unwrap()),
             transport,
-        };
+        );
         let cold_policy = settings.journal.cold_policy();
         let peers = Arc::new(FakeHome::default());
         let smsc = Arc::new(SmsSimulator::default());
@@ -205,32 +205,28 @@ impl TestNode {
     /// Starts the node's actors with further jobs of the leader.
     pub async fn actors_with_jobs(&self, jobs: &'static [LeaderJob]) -> Tree {
         let external = external_systems(&self.peers, &self.smsc, &self.sps);
-        let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
-        Tree::start(&self.context, &external, jobs, fatal).await.unwrap()
+        Tree::start(&self.context, &external, jobs)
     }
 
     /// Starts the node's actors with an SMSC that sends delivery receipts.
     pub async fn actors_with(&self, open: SmscConnector) -> Tree {
         let mut external = external_systems(&self.peers, &self.smsc, &self.sps);
         external.smsc = Some(open);
-        let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
-        Tree::start(&self.context, &external, &[], fatal).await.unwrap()
+        Tree::start(&self.context, &external, &[])
     }
 
     /// Starts the node's actors with another gateway to the SPs.
     pub async fn actors_with_sps(&self, sps: Arc<dyn mpss_gateways::sp::SpGateway>) -> Tree {
         let external = external_systems(&self.peers, &self.smsc, &self.sps);
         let context = Context { sps, ..self.context.clone() };
-        let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
-        Tree::start(&context, &external, &[], fatal).await.unwrap()
+        Tree::start(&context, &external, &[])
     }
 
     /// Starts the node's actors with another gateway to an SMSC without delivery receipts.
     pub async fn actors_with_sms(&self, sms: Arc<dyn mpss_gateways::smsc::SmsGateway>) -> Tree {
         let mut external = external_systems(&self.peers, &self.smsc, &self.sps);
         external.sms = Some(sms);
-        let fatal = Arc::new(|reason: String| panic!("fatal actor error: {reason}"));
-        Tree::start(&self.context, &external, &[], fatal).await.unwrap()
+        Tree::start(&self.context, &external, &[])
     }
 
     pub async fn install_plan(&self, epoch: u64, mut ranges: Vec<NumberRange>) {

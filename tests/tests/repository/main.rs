@@ -11,5 +11,6 @@ mod quotas;
 mod references;
 mod server_dependencies;
 mod ship_profile;
+mod tasks;
 mod threat_model;
 mod translations;

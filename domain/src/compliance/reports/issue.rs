@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::month::Month;
 use crate::base::refusal::Refusal;
 use crate::compliance::reports::{EDITIONS_MAX, ReportEdition, ReportMonth, SignedReport};
+use crate::jobs::{Job, failures};
 use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
@@ -76,12 +77,13 @@ fn is_pending(row: &ReportMonth) -> bool {
     row.editions.last().is_some_and(|edition| edition.issued.is_none())
 }
 
-/// Adds a pending edition, unless the month has one.
+/// Adds a pending edition, unless the month has one. If the leader has given that one up, it tries again.
 ///
 /// # Errors
 /// Those of [`State::check_report_request`].
 pub(crate) fn request(state: &mut State, command: &RequestRegulatorReport) -> Result<Outcome, Refusal> {
     state.check_report_request(command.month)?;
+    failures::forget_failures(state, Job::RegulatorReport(command.month));
     if let Some(row) = state.compliance.reports.months.get_mut(&command.month).filter(|row| !is_pending(row)) {
         row.editions.push(ReportEdition { requested_at: state.now, issued: None });
         state.entry.digest.feed(command);

@@ -118,6 +118,8 @@ named_enum! {
         Done "done",
         /// A later backtest has stopped it.
         Replaced "replaced",
+        /// The leader has given it up after repeated failures.
+        Failed "failed",
     }
 }
 
@@ -159,7 +161,7 @@ pub(crate) struct RiskRows {
     checked_until: Option<LogTime>,
     last_hit: Option<HitKey>,
     /// The latest backtests.
-    backtests: Table<u32, Backtest, 8>,
+    pub(crate) backtests: Table<u32, Backtest, 8>,
 }
 
 impl RiskRows {

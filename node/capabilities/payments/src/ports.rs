@@ -9,8 +9,10 @@ use futures::future::BoxFuture;
 use mpss_cluster::blobs::BlobReader;
 use mpss_core::actors::worker::{Changes, RETRY};
 use mpss_core::context::Context;
+use mpss_core::jobs;
 use mpss_core::request_error::accepted;
 use mpss_domain::command::ApplyPorts;
+use mpss_domain::jobs::Job;
 use mpss_domain::number_plan::{PortFile, PortedNumber};
 use mpss_domain::{BusinessDay, Command, Msisdn, Operator, State};
 
@@ -39,11 +41,16 @@ pub(crate) fn start(context: Context) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut changes = Changes::of(&context);
         loop {
-            let Some(file) = context.replica.read(next_file) else {
+            let next = context
+                .replica
+                .read(|state| next_file(state).filter(|file| !state.has_job_failed(Job::PortFile(file.number))));
+            let Some(file) = next else {
                 changes.next().await;
                 continue;
             };
-            if let Err(error) = apply(&context, file).await {
+            if let Err(error) =
+                jobs::attempt(&context, Job::PortFile(file.number), Box::pin(apply(&context, file))).await
+            {
                 tracing::warn!(file = file.number, %error, "cannot apply a port file; retrying. If it is lost, upload it again");
                 context.env.clock.sleep(RETRY).await;
             }

@@ -18,6 +18,7 @@ use mpss_domain::alarms::AlarmCode;
 use mpss_domain::base::ids::RunId;
 use mpss_domain::cold::NotOnDisk;
 use mpss_domain::command::RecordMatch;
+use mpss_domain::jobs::Job;
 use mpss_domain::{Command, State};
 use mpss_formats::FileLimits;
 use parking_lot::Mutex;
@@ -29,6 +30,7 @@ use crate::actors::backoff::Backoff;
 use crate::actors::leadership::LeadershipTerm;
 use crate::actors::worker::{Changes, RETRY};
 use crate::context::Context;
+use crate::jobs;
 use crate::request_error::accepted;
 
 /// Backoff for a run that fails. Other runs are matched in the meantime.
@@ -74,9 +76,11 @@ pub(super) async fn run_matcher(context: Context, term: LeadershipTerm) {
     let failure_alarms = FailureAlarms(&context);
     loop {
         let now = clock.monotonic();
-        let is_due =
-            |run: &&Run| failed.get(&run.id).is_none_or(|known| known.pass != run.pass || known.retry_at <= now);
         let next = context.replica.read(|state| {
+            let is_due = |run: &&Run| {
+                !state.has_job_failed(Job::Matching(run.id, run.pass))
+                    && failed.get(&run.id).is_none_or(|known| known.pass != run.pass || known.retry_at <= now)
+            };
             let others = || state.runs().filter(|run| state.is_to_match(run)).filter(is_due).min_by_key(|run| run.day);
             state.next_to_match().map(|first| Some(first).filter(is_due).or_else(others).map(|run| (run.id, run.pass)))
         });
@@ -94,7 +98,8 @@ pub(super) async fn run_matcher(context: Context, term: LeadershipTerm) {
                 if last.replace((run, pass)) == last {
                     changes.next_within(RETRY).await;
                 }
-                let Err(error) = Box::pin(match_run(&context, &term, run)).await else {
+                let matching = Box::pin(match_run(&context, &term, run));
+                let Err(error) = jobs::attempt(&context, Job::Matching(run, pass), matching).await else {
                     failed.remove(&run);
                     failure_alarms.update(&failed);
                     continue;

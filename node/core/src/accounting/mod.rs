@@ -9,7 +9,7 @@
 use crate::actors::leadership::LeadershipTerm;
 use crate::actors::worker::worker;
 use crate::context::Context;
-use crate::supervision::Child;
+use mpss_runtime::Supervised;
 
 mod blobs;
 pub mod cdr_files;
@@ -28,7 +28,7 @@ pub mod reports;
 pub mod statements;
 
 /// Returns the workers that run on every replica.
-pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
+pub(crate) fn replica_workers(context: &Context) -> Vec<Supervised> {
     let mut all = vec![
         worker("blob sync", context, blobs::run_blob_sync),
         worker("CDR digests", context, cdr_files::recorder::run_recorder),
@@ -46,7 +46,7 @@ pub(crate) fn replica_workers(context: &Context) -> Vec<Child> {
 }
 
 /// Returns the workers that run only on the leader.
-pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Child> {
+pub(crate) fn leader_workers(context: &Context, term: &LeadershipTerm) -> Vec<Supervised> {
     let [matching, pushing, closing] = [term.clone(), term.clone(), term.clone()];
     let mut all = vec![
         worker("matcher", context, move |context| matcher::run_matcher(context, matching.clone())),

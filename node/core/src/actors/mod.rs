@@ -4,6 +4,6 @@ pub mod backoff;
 pub mod keyed_queues;
 pub mod leadership;
 pub mod scoped_gauge;
-pub mod tasks;
+pub(crate) mod tasks;
 pub mod wakeup;
 pub mod worker;

@@ -1,48 +1,21 @@
-//! Background tasks owned by an actor.
+//! Short tasks owned by an actor. An endless one is a [helper](mpss_runtime::Supervisor::helper).
 //!
 //! An actor never awaits external I/O in a handler; it spawns a task instead. The task is aborted with its actor and
 //! always reports its end, even on panic, so in-flight work is never lost.
 
-use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
-use futures::FutureExt;
 use mpss_runtime::{BoxFuture, Env, TaskHandle};
 use ractor::{ActorRef, Message};
 
-/// Pause before [`Task::keep_running`] restarts its work.
-const RESTART_PAUSE: Duration = Duration::from_secs(2);
-
 /// A task that is aborted on drop, and therefore with the actor state that owns it.
 #[derive(Debug)]
-pub struct Task(TaskHandle);
+pub(crate) struct Task(TaskHandle);
 
 impl Task {
     /// Spawns `work`.
-    pub fn start(env: &Env, name: &'static str, work: BoxFuture<'static, ()>) -> Self {
+    pub(crate) fn start(env: &Env, name: &'static str, work: BoxFuture<'static, ()>) -> Self {
         Self(env.spawner.spawn(name, work))
-    }
-
-    /// Spawns the endless future that `work` returns, and restarts it after a pause whenever it panics or ends.
-    ///
-    /// Unlike those of an actor, the restarts are not limited. Use it for work whose failure, which may repeat on every
-    /// replica, must not stop the payments.
-    pub fn keep_running<F: Future<Output = ()> + Send + 'static>(
-        env: &Env,
-        name: &'static str,
-        work: impl Fn() -> F + Send + Sync + 'static,
-    ) -> Self {
-        let clock = env.clock.clone();
-        let restarting = async move {
-            loop {
-                // Unwind safe: the work owns its data, and shared state is behind locks that do not poison.
-                let has_panicked = AssertUnwindSafe(Box::pin(work())).catch_unwind().await.is_err();
-                tracing::error!(task = name, has_panicked, "a task stopped; restarting");
-                metrics::counter!("mpss_actor_restarts_total", "actor" => name).increment(1);
-                clock.sleep(RESTART_PAUSE).await;
-            }
-        };
-        Self::start(env, name, Box::pin(restarting))
     }
 }
 
@@ -96,7 +69,7 @@ impl Timer {
             sleep.await;
             let _ = to.send_message(message);
         };
-        self.set = Some((at, Task::start(env, "alarm", Box::pin(work))));
+        self.set = Some((at, Task::start(env, "actor timer", Box::pin(work))));
     }
 
     /// Clears the timer. Call this when its message arrives.

@@ -3,17 +3,15 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use mpss_runtime::Env;
+use mpss_runtime::{Env, Supervised};
 use ractor::{ActorRef, Message};
 use tokio::sync::watch;
-
-use super::tasks::Task;
 
 /// A subscription that wakes an actor whenever a watched value changes.
 #[derive(Debug)]
 pub(crate) struct Wakeup {
     pending: Arc<AtomicBool>,
-    _task: Task,
+    _task: Supervised,
 }
 
 impl Wakeup {
@@ -26,6 +24,7 @@ impl Wakeup {
     ) -> Self {
         let pending = Arc::new(AtomicBool::new(false));
         let task_pending = pending.clone();
+        let owner = actor.get_cell();
         let work = async move {
             loop {
                 changes.borrow_and_update();
@@ -38,7 +37,7 @@ impl Wakeup {
                 }
             }
         };
-        Self { pending, _task: Task::start(env, "bell", Box::pin(work)) }
+        Self { pending, _task: env.supervisor.helper("wake-ups", owner, work) }
     }
 
     /// Acknowledges the wake-up. Call this before reading the watched data, so that any later change wakes the actor

@@ -1,59 +1,26 @@
-//! Workers (actors that run one endless loop) and rate-limited notification of state changes.
+//! Workers (supervised loops) and rate-limited notification of state changes.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_cluster::ReplicaStatus;
-use mpss_runtime::{BoxFuture, Clock, Env};
-use ractor::{Actor, ActorProcessingErr, ActorRef};
+use mpss_runtime::{Clock, Supervised};
 use tokio::sync::watch;
 
-use crate::actors::tasks::{CompletionGuard, Task};
 use crate::context::Context;
-use crate::supervision::Child;
 
 /// Minimum interval between two reads of the state, which under load changes with every log entry.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);
 /// Delay after a failure.
 pub const RETRY: Duration = Duration::from_secs(1);
 
-/// An actor that runs an endless future. If the future completes, the actor fails and is restarted.
-pub(crate) struct Worker;
-
-impl Actor for Worker {
-    type Msg = ();
-    type State = Task;
-    type Arguments = (Env, &'static str, BoxFuture<'static, ()>);
-
-    async fn pre_start(
-        &self,
-        myself: ActorRef<()>,
-        (env, name, work): Self::Arguments,
-    ) -> Result<Task, ActorProcessingErr> {
-        let report = CompletionGuard::new(myself, ());
-        let reported = async move {
-            let _report = report;
-            work.await;
-        };
-        Ok(Task::start(&env, name, Box::pin(reported)))
-    }
-
-    async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
-        Err("the worker stopped".into())
-    }
-}
-
-/// Returns a supervised child that runs `work`.
-pub(crate) fn worker<F: Future<Output = ()> + Send + 'static>(
+/// Starts `work` in the context's branch of the supervision tree, and again after each panic.
+pub fn worker<F: Future<Output = ()> + Send + 'static>(
     name: &'static str,
     context: &Context,
     work: impl Fn(Context) -> F + Send + Sync + 'static,
-) -> Child {
-    let context = context.clone();
-    Child::new(name, move || {
-        let work: BoxFuture<'static, ()> = Box::pin(work(context.clone()));
-        (Worker, (context.env.clone(), name, work))
-    })
+) -> Supervised {
+    context.env.supervisor.restarting_with(name, context.clone(), work)
 }
 
 /// A subscription to state changes.

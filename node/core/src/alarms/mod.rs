@@ -12,9 +12,11 @@ use mpss_domain::alarms::{Alarm, AlarmCode};
 use mpss_domain::{LogTime, State};
 use mpss_routing::PeerCall;
 use mpss_routing::http::NoReply;
+use mpss_runtime::Supervised;
+use mpss_runtime::supervision::TaskStatus;
 
 use self::sampler::Sampler;
-use crate::actors::tasks::Task;
+use crate::actors::worker::worker;
 use crate::context::Context;
 
 pub(crate) mod sampler;
@@ -32,12 +34,44 @@ pub(crate) const SCAN_PAUSE_FACTOR: u32 = 50;
 const BACKUP_STALE_S: u32 = 300;
 /// Time in which failed attempts from one address add up, in seconds.
 const GUESSES_S: u32 = 600;
+/// Time for which the failure of a task keeps its alarm raised, in seconds.
+const TASK_FAILURE_S: u32 = 600;
 
-/// Starts sampling the health and evaluating the alarms. Dropping the task stops it.
-#[must_use]
-pub fn start(context: &Context) -> Task {
-    let own = context.clone();
-    Task::keep_running(&context.env, "alarms", move || run(own.clone()))
+/// Starts sampling the health and evaluating the alarms. Dropping the tasks stops it.
+pub fn start(context: &Context) -> [Supervised; 2] {
+    [worker("alarm evaluator", context, run), worker("task alarms", context, raise_task_failures)]
+}
+
+/// Raises an alarm for each task that fails. The evaluator only clears them, because it may be that task.
+async fn raise_task_failures(context: Context) {
+    let mut failures = context.env.supervisor.failures();
+    loop {
+        let found = of_tasks(&context);
+        if !found.is_empty() {
+            context.alarms.with_table(|table, now| found.into_iter().for_each(|alarm| table.raise(alarm, now)));
+            refresh(&context);
+            context.alarms.0.evaluated.send_replace(());
+            // A caller may be able to make a short task panic with every request.
+            context.env.clock.sleep(SAMPLE_INTERVAL).await;
+        }
+        if failures.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+/// Returns a condition for each task that has failed recently.
+fn of_tasks(context: &Context) -> Vec<Alarm> {
+    let alarms = &context.alarms;
+    let recent = alarms.0.timing.seconds(TASK_FAILURE_S);
+    let mut failed = context.env.supervisor.tasks();
+    failed.retain(|task| task.last_failure_age.is_some_and(|age| age < recent));
+    let condition = |task: TaskStatus| {
+        let about = format!("failures since the node started: {}; its log has the reason", task.failures);
+        let (object, about) = alarms.describe_part(task.name, &about);
+        alarms.condition(AlarmCode::TaskFailed, object, about)
+    };
+    failed.into_iter().map(condition).collect()
 }
 
 async fn run(context: Context) {
@@ -71,7 +105,8 @@ fn evaluate(context: &Context, health: &NodeHealth, in_state: &[Alarm]) {
     if alarms.with_table(|_, now| now.uptime) < context.replica.contact().timeout {
         sampled.retain(|alarm| alarm.code != AlarmCode::NoLeader);
     }
-    let all = [sampled, of_storage(context), of_callers(context), reported, in_state.to_vec()].concat();
+    let all =
+        [sampled, of_storage(context), of_callers(context), of_tasks(context), reported, in_state.to_vec()].concat();
     for record in alarms.with_table(|table, now| table.evaluate(all, health, now)) {
         let AlarmRecord { name, object, severity, description, .. } = &record;
         if record.is_raised() {
@@ -97,6 +132,7 @@ pub fn of_state(context: &Context) -> Vec<Alarm> {
         state.risk_alarms(now),
         state.nation_alarms(now),
         state.quota_alarms(now),
+        state.job_alarms(),
     ]
     .concat()
 }
@@ -186,10 +222,14 @@ pub fn refresh(context: &Context) -> Vec<AlarmInfo> {
     all
 }
 
-/// Returns the newest sample of this node's health, with its drain as it is now.
+/// Returns the newest sample of this node's health, with its drain and its tasks as they are now.
 #[must_use]
 pub fn current_health(context: &Context) -> NodeHealth {
-    NodeHealth { draining_since_ms: context.drain.since_ms(), ..NodeHealth::clone(&context.alarms.health()) }
+    NodeHealth {
+        draining_since_ms: context.drain.since_ms(),
+        tasks: sampler::tasks(context),
+        ..NodeHealth::clone(&context.alarms.health())
+    }
 }
 
 /// Sends this node's report to all other replicas, stores theirs, and returns the alarms of the province.

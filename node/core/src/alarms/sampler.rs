@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use mpss_alarms::TaskHealth;
 use mpss_alarms::windows::{self, CommitHistory, CounterWindow, SpaceTrend};
 use mpss_alarms::{BackupHealth, CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth};
 use mpss_cluster::scrub::DataKind;
 use mpss_cluster::{Contact, ReplicaStatus, Role, SYNC_BUCKETS_MS};
 use mpss_config::Partner;
 use mpss_domain::{Effect, EffectId, LogTime, RailName};
+use mpss_runtime::supervision::{TaskKind, TaskStatus};
 
 use crate::actors::keyed_queues::ROWS_PER_READ_MAX;
 use crate::context::Context;
@@ -32,6 +34,20 @@ pub(crate) fn link_of(rail: RailName) -> String {
         bank => bank.bank_name().map_or(Partner::Bank, Partner::NamedBank),
     }
     .name()
+}
+
+/// Returns the tasks of the supervision tree.
+pub(super) fn tasks(context: &Context) -> Vec<TaskHealth> {
+    let now_ms = context.env.clock.wall_ms();
+    let health = |task: TaskStatus| TaskHealth {
+        branch: task.branch.to_owned(),
+        name: task.name.to_owned(),
+        is_essential: task.kind == TaskKind::Essential,
+        running: task.running.into(),
+        failures: task.failures,
+        last_failure_ms: task.last_failure_age.map(|age| now_ms.saturating_sub(ms(age))),
+    };
+    context.env.supervisor.tasks().into_iter().map(health).collect()
 }
 
 fn ms(duration: Duration) -> u64 {
@@ -99,6 +115,7 @@ impl Sampler {
             provinces: provinces.collect(),
             requests,
             requests_shed,
+            tasks: tasks(context),
         };
         let before = alarms.health();
         for (links, before) in [(&mut health.links, &before.links), (&mut health.provinces, &before.provinces)] {

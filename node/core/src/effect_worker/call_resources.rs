@@ -9,11 +9,12 @@ use mpss_domain::command::{BeginCalls, RecordCalls};
 use mpss_domain::partners::Provider;
 use mpss_domain::rails::call::CallReport;
 use mpss_domain::{CallId, Command, RailName, Reply};
+use mpss_runtime::Supervised;
 use mpss_traces::Attribute;
+use ractor::ActorCell;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::actors::leadership::LeadershipTerm;
-use crate::actors::tasks::Task;
 use crate::context::Context;
 
 /// Maximum number of calls in one command.
@@ -35,13 +36,15 @@ struct Window {
 }
 
 impl CallResources {
-    pub(super) fn start(context: &Context, leadership: &LeadershipTerm) -> Self {
+    pub(super) fn start(context: &Context, leadership: &LeadershipTerm, owner: &ActorCell) -> Self {
         let windows = window_sizes(&context.settings)
             .map(|(provider, size)| (provider, Window { size, places: Semaphore::new(size) }));
         Self {
             windows: windows.collect(),
-            beginnings: Batcher::start(context, leadership, |calls| Command::BeginCalls(BeginCalls { calls })),
-            results: Batcher::start(context, leadership, |results| Command::RecordCalls(RecordCalls { results })),
+            beginnings: Batcher::start(context, leadership, owner, |calls| Command::BeginCalls(BeginCalls { calls })),
+            results: Batcher::start(context, leadership, owner, |results| {
+                Command::RecordCalls(RecordCalls { results })
+            }),
         }
     }
 
@@ -84,11 +87,16 @@ pub(super) struct BatchError;
 pub(super) struct Batcher<T> {
     queue: mpsc::UnboundedSender<(T, oneshot::Sender<Reply>)>,
     command: fn(Vec<T>) -> Command,
-    _task: Task,
+    _task: Supervised,
 }
 
 impl<T: Send + 'static> Batcher<T> {
-    fn start(context: &Context, leadership: &LeadershipTerm, command: fn(Vec<T>) -> Command) -> Self {
+    fn start(
+        context: &Context,
+        leadership: &LeadershipTerm,
+        owner: &ActorCell,
+        command: fn(Vec<T>) -> Command,
+    ) -> Self {
         let (queue, waiting) = mpsc::unbounded();
         let leadership = leadership.clone();
         let work = waiting.ready_chunks(BATCH_CALLS_MAX).for_each_concurrent(BATCHES_MAX, move |batch| {
@@ -101,7 +109,7 @@ impl<T: Send + 'static> Batcher<T> {
                 }
             }
         });
-        Self { queue, command, _task: Task::start(&context.env, "call batches", Box::pin(work)) }
+        Self { queue, command, _task: context.env.supervisor.helper("call batches", owner.clone(), work) }
     }
 
     /// Proposes `item` with the next command, and returns that command's reply.

@@ -13,12 +13,13 @@ use std::sync::Arc;
 use mpss_domain::rails::call::{CallReport, CallResult, Phase, Subject};
 use mpss_domain::{CallId, EffectId, RailName, State};
 use mpss_gateways::rail::{CorporateAccount, RailRequest};
+use mpss_runtime::Supervised;
 use mpss_traces::{Attribute, Operation, Span, in_span};
+use ractor::ActorCell;
 
 use super::call_resources::CallResources;
 use super::steps::{RetryReason, Step};
 use crate::actors::leadership::RecordError;
-use crate::actors::tasks::Task;
 use crate::context::Context;
 
 impl Step<'_> {
@@ -94,7 +95,11 @@ impl Step<'_> {
 }
 
 /// Spawns tasks that record responses to calls that were already abandoned. Such responses do not revive the call.
-pub(super) fn record_late_responses(context: &Context, calls: &Arc<CallResources>) -> Vec<Task> {
+pub(super) fn record_late_responses(
+    context: &Context,
+    calls: &Arc<CallResources>,
+    owner: &ActorCell,
+) -> Vec<Supervised> {
     // The two rails of a bank share one gateway.
     let named = context.rails.named_banks.keys().copied().map(RailName::NamedBankRealTime);
     let rails = [RailName::Communication, RailName::BankRealTime].into_iter().chain(named);
@@ -109,7 +114,7 @@ pub(super) fn record_late_responses(context: &Context, calls: &Arc<CallResources
                 }
             }
         };
-        Task::start(&context.env, "late responses", Box::pin(work))
+        context.env.supervisor.helper("late responses", owner.clone(), work)
     };
     rails.filter_map(|rail| context.rails.of(rail)).map(spawn_receiver).collect()
 }

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use mpss_domain::{BankName, EffectId, EffectRow, LogTime, ProvinceId, RailName};
 use mpss_mutants::{Mutant, is_planted};
+use mpss_runtime::Supervised;
 use mpss_traces::in_span;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
@@ -119,7 +120,7 @@ pub(crate) struct WorkerState {
     more: bool,
     in_flight_gauge: ScopedGauge,
     /// Tasks that receive responses to abandoned calls.
-    _late: Vec<Task>,
+    _late: Vec<Supervised>,
     /// The last row that existed when this worker started. Only a mutant needs it.
     last_at_start: Option<EffectId>,
 }
@@ -155,15 +156,16 @@ impl Actor for EffectWorker {
             .clock
             .moves()
             .map(|moves| Wakeup::subscribe(&context.env, moves, myself.clone(), || WorkerMessage::ClockMoved));
-        let wakeup = Wakeup::subscribe(&context.env, context.replica.effects(), myself, || WorkerMessage::Wakeup);
+        let wakeup =
+            Wakeup::subscribe(&context.env, context.replica.effects(), myself.clone(), || WorkerMessage::Wakeup);
         let dispatch = &context.settings.dispatch;
         let backoff = Backoff {
             min: Duration::from_millis(dispatch.backoff_min_ms),
             max: Duration::from_millis(dispatch.backoff_max_ms),
         };
         let last_at_start = is_planted(Mutant::ReversalLostOnLeaderChange).then(|| mutant_last_effect(&context));
-        let calls = Arc::new(CallResources::start(&context, &leadership));
-        let late = calls::record_late_responses(&context, &calls);
+        let calls = Arc::new(CallResources::start(&context, &leadership, &myself));
+        let late = calls::record_late_responses(&context, &calls, &myself);
         Ok(WorkerState {
             _late: late,
             calls,

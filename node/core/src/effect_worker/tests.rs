@@ -101,7 +101,7 @@ async fn effect_completes_once_when_the_worker_dies_before_or_after_the_peer_app
             node.peers.behave(dies_while);
             let actors = node.actors().await;
             node.peers.until("the home province gets a request", |books| books.calls.len() > calls_before).await;
-            actors.kill();
+            drop(actors);
             node.peers.behave(HomeFaults::Responds);
             let successors = node.actors().await;
             work.ended(&node).await;

@@ -12,13 +12,13 @@ pub mod receiver;
 use mpss_alarms::nation::NationStatus;
 use mpss_domain::nation::PublicationPage;
 use mpss_domain::{Command, LogTime, ProvinceId};
+use mpss_runtime::Supervised;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::actors::worker::worker;
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
-use crate::supervision::Child;
 
 /// Path at which a province takes an [`Update`] and responds with its report.
 pub const UPDATE_PATH: &str = "/peer/v1/publications";
@@ -41,7 +41,7 @@ pub struct Update {
     pub person_key: Option<[u8; 32]>,
 }
 
-pub(crate) fn leader_workers(context: &Context) -> [Child; 2] {
+pub(crate) fn leader_workers(context: &Context) -> [Supervised; 2] {
     let own = if context.province.is_national() {
         worker("publisher", context, publisher::run)
     } else {

@@ -68,7 +68,7 @@ async fn sms_is_acknowledged_only_after_the_smsc_accepts_it() {
     let arrived = || node.smsc.totals().accepted + node.smsc.totals().repetitions;
     eventually("messages arrived, but the responses were lost", || arrived() >= 8).await;
     assert_eq!(node.context.replica.read(sent_sms), 20, "nothing is acknowledged without a response");
-    actors.kill();
+    drop(actors);
     node.smsc.behave(Behaviour { mode: Mode::Partial, delay_ms: 0 });
     let _successors = node.actors().await;
     wait_until_all_sms_sent(&node).await;
@@ -215,7 +215,7 @@ async fn order_missing_from_the_response_is_resent_with_the_same_id() {
     }
     let actors = node.actors().await;
     until(&node, orders[0], OrderStatus::Delivered).await;
-    actors.kill();
+    drop(actors);
     let _successors = node.actors().await;
     for order in &orders {
         until(&node, *order, OrderStatus::Delivered).await;

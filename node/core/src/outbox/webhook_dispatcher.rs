@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use mpss_domain::{Effect, EffectId, EffectRow, SpId, State};
 use mpss_gateways::sp::SpGateway;
+use mpss_runtime::supervision::ended;
 use ractor::{Actor, ActorId, ActorProcessingErr, ActorRef, SupervisionEvent};
 
 use super::webhook_rate::RateMeter;
@@ -18,7 +19,6 @@ use crate::actors::scoped_gauge::ScopedGauge;
 use crate::actors::tasks::Timer;
 use crate::actors::wakeup::Wakeup;
 use crate::context::Context;
-use crate::supervision::ended;
 
 /// Maximum notifications in flight to one SP's actor, in full batches. Twice its concurrency, so that it never waits
 /// for the dispatcher. Those that have failed do not count.
@@ -232,7 +232,7 @@ impl DispatcherState {
         let Some(sp) = self.actors.iter().find(|(_, actor)| actor.get_id() == actor_id).map(|(sp, _)| *sp) else {
             return;
         };
-        tracing::error!(%sp, %reason, "an SP's webhook sender stopped; restarting after a delay");
+        self.context.env.supervisor.report_failure("webhook sender", &format!("{sp}: {reason}"));
         self.actors.remove(&sp);
         self.count();
         self.queues.rewind(sp);

@@ -13,11 +13,12 @@ use std::time::Duration;
 
 use mpss_domain::{BusinessDay, LogTime};
 use mpss_routing::PeerCall;
+use mpss_runtime::Supervised;
 use serde::{Deserialize, Serialize};
 
 use self::files::{RETENTION_DAYS, time_of};
 use self::history::History;
-use crate::actors::tasks::Task;
+use crate::actors::worker::worker;
 use crate::context::Context;
 
 pub mod files;
@@ -56,10 +57,8 @@ pub struct ProvinceHistory {
 }
 
 /// Starts sampling the availability and saving the measurements. Dropping the task stops it.
-#[must_use]
-pub fn start(context: &Context) -> Task {
-    let own = context.clone();
-    Task::keep_running(&context.env, "service levels", move || run(own.clone()))
+pub fn start(context: &Context) -> Supervised {
+    worker("service levels", context, run)
 }
 
 async fn run(context: Context) {

@@ -1,4 +1,4 @@
-//! The leader's actor that signs the head of the audit log and has witnesses cosign it.
+//! The leader's worker that signs the head of the audit log and has witnesses cosign it.
 
 use std::time::Duration;
 
@@ -9,11 +9,10 @@ use mpss_domain::command::Checkpoint;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{Command, ProvinceId};
 use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
-use ractor::{Actor, ActorProcessingErr, ActorRef};
+use ractor::ActorProcessingErr;
 use serde::{Deserialize, Serialize};
 
 use crate::actors::leadership::LeadershipTerm;
-use crate::actors::tasks::{CompletionGuard, Task};
 use crate::context::Context;
 
 /// Path of the witnesses' cosigning endpoint.
@@ -53,36 +52,16 @@ pub struct WitnessResponse {
 /// The source of the conditions that the checkpointer reports.
 const SOURCE: &str = "checkpoint";
 
-pub(crate) struct Checkpointer;
-
-impl Actor for Checkpointer {
-    type Msg = ();
-    type State = Task;
-    type Arguments = (Context, LeadershipTerm);
-
-    async fn pre_start(
-        &self,
-        myself: ActorRef<()>,
-        (context, term): Self::Arguments,
-    ) -> Result<Task, ActorProcessingErr> {
-        let key = AuditKey::of(&context.settings).ok_or("audit.key is not set")?;
-        let (report, env) = (CompletionGuard::new(myself, ()), context.env.clone());
-        let work = async move {
-            let _report = report;
-            // What an earlier term has reported is out of date.
-            context.alarms.report(AlarmCode::AuditNotWitnessed, SOURCE, None);
-            loop {
-                context.env.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
-                let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
-                let missing = checkpoint(&context, &term, &key, &witnesses).await;
-                context.alarms.report(AlarmCode::AuditNotWitnessed, SOURCE, missing);
-            }
-        };
-        Ok(Task::start(&env, "checkpointer", Box::pin(work)))
-    }
-
-    async fn handle(&self, _: ActorRef<()>, (): (), _: &mut Task) -> Result<(), ActorProcessingErr> {
-        Err("the checkpointer stopped".into())
+/// Makes a checkpoint at each interval.
+pub(crate) async fn run(context: Context, term: LeadershipTerm) {
+    let Some(key) = AuditKey::of(&context.settings) else { return };
+    // What an earlier term has reported is out of date.
+    context.alarms.report(AlarmCode::AuditNotWitnessed, SOURCE, None);
+    loop {
+        context.env.clock.sleep(Duration::from_millis(context.settings.audit.checkpoint_ms)).await;
+        let witnesses = witnesses_of(context.province, context.peer_urls().into_keys().collect());
+        let missing = checkpoint(&context, &term, &key, &witnesses).await;
+        context.alarms.report(AlarmCode::AuditNotWitnessed, SOURCE, missing);
     }
 }
 

@@ -1,125 +1,167 @@
-//! The supervision tree of a node's actors.
+//! The workers and actors of a node, in its [supervision tree](mpss_runtime::supervision).
 //!
 //! ```text
-//! NodeSupervisor                   restarts failed children; repeated failure is fatal to the node
-//! ├── RaftWatch                    reports leadership changes
-//! ├── replica                      accounting workers: CDR directory, inbox, blobs
-//! └── leader (only on the leader)
-//!     ├── EffectWorker             requests to other provinces and external systems
-//!     ├── SmsRelay                 outbound SMS; or
-//!     │   SmsDispatcher            outbound SMS with delivery receipts, and inbound SMS
-//!     ├── Worker                   accounting: matcher, day-end close, digests and push of CDR files; each `LeaderJob`
-//!     ├── Worker                   the nation: publications, custody accounts, national customer codes
-//!     ├── Checkpointer             signs audit log checkpoints; only with `audit.key`
-//!     └── WebhookDispatcher        queues webhook notifications by SP
-//!         └── WebhookSender[sp]    delivers to one SP, so that a slow SP delays no other
+//! node
+//! ├── CDR files, inbox, blobs, statistics
+//! ├── leadership                   starts and stops the branch below
+//! └── leader
+//!     ├── effect worker            requests to other provinces and external systems
+//!     ├── SMS relay, or            outbound SMS
+//!     │   SMS dispatcher           outbound SMS with delivery receipts, and inbound SMS
+//!     ├── webhook dispatcher       queues webhooks by SP, with one sender each, so that a slow SP delays no other
+//!     ├── matcher, closer, …       accounting, the nation, and each `LeaderJob`
+//!     └── checkpointer             signs the audit log; only with `audit.key`
 //! ```
 //!
 //! Actors keep no authoritative state. Pending work is stored as rows of the replicated state, which an actor reads
 //! from the beginning when it starts, and a row is removed when its result is recorded. An actor or a leader may
 //! therefore crash between any two steps. Mailboxes are unbounded, but an actor receives only the work that it
 //! requested and at most one wake-up.
-//!
-//! Actors are unnamed, because many nodes may share a process.
-//!
-//! Alarms, the topology's audit, service levels and trace export run beside the tree, under
-//! [`Task::keep_running`](crate::actors::tasks::Task::keep_running), because their failures must never stop a node.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use mpss_runtime::BoxFuture;
-use ractor::{Actor, ActorRef, SpawnErr};
+use mpss_cluster::Replica;
+use mpss_runtime::{BoxFuture, Env, Supervised};
+use parking_lot::Mutex;
 
 use crate::actors::leadership::LeadershipTerm;
+use crate::actors::worker::worker;
+use crate::context::Context;
 use crate::effect_worker::EffectWorker;
+use crate::external::ExternalSystems;
 use crate::outbox::sms_dispatcher::SmsDispatcher;
 use crate::outbox::sms_relay::SmsRelay;
 use crate::outbox::webhook_dispatcher::WebhookDispatcher;
-use crate::staff::checkpoints::Checkpointer;
-use crate::{context::Context, external::ExternalSystems};
-
-mod node_supervisor;
-mod raft_watch;
-mod restarts;
-mod supervisor;
-
-use node_supervisor::{NodeMessage, NodeSupervisor};
-pub(crate) use supervisor::{Child, ended};
-
-/// Timeout for all actors to stop.
-const STOP_TIMEOUT: Duration = Duration::from_secs(5);
+use crate::staff::checkpoints;
 
 /// A named endless loop that runs on the leader, for jobs of crates that depend on this one. It is stopped when the
 /// term ends and may have proposed a command by then, so its commands must be idempotent.
 pub type LeaderJob = (&'static str, fn(Context) -> BoxFuture<'static, ()>);
 
-/// The running actors of a node.
+/// The running workers and actors of a node. Dropping it stops them.
+#[must_use]
 pub struct Tree {
-    root: ActorRef<NodeMessage>,
+    on_every_replica: Vec<Supervised>,
+    leader: Arc<LeaderBranch>,
 }
 
 impl Tree {
-    /// Starts a node's actors, with the leader's further `jobs`. `fatal` is called if they fail too often.
-    ///
-    /// # Errors
-    /// Fails if the root supervisor cannot be started.
-    pub async fn start(
-        context: &Context,
-        external: &ExternalSystems,
-        jobs: &[LeaderJob],
-        fatal: Arc<dyn Fn(String) + Send + Sync>,
-    ) -> Result<Self, SpawnErr> {
-        let root = NodeSupervisor { context: context.clone(), external: external.clone(), jobs: jobs.to_vec(), fatal };
-        Ok(Self { root: Actor::spawn(None, root, ()).await?.0 })
-    }
-
-    /// Stops all actors and waits for them. Kills them after a timeout.
-    pub async fn stop(self) {
-        if self.root.stop_and_wait(None, Some(STOP_TIMEOUT)).await.is_err() {
-            self.root.kill();
+    /// Starts a node's workers, and those of the leader with its further `jobs` whenever the replica leads.
+    pub fn start(context: &Context, external: &ExternalSystems, jobs: &[LeaderJob]) -> Self {
+        let env = Env { supervisor: context.env.supervisor.branch("leader"), ..context.env.clone() };
+        let leader = Arc::new(LeaderBranch {
+            context: Context { env, ..context.clone() },
+            external: external.clone(),
+            jobs: jobs.to_vec(),
+            tasks: Mutex::default(),
+        });
+        let mut on_every_replica = crate::accounting::replica_workers(context);
+        // The worker only saves a query from catching up, and would slow the simulator down.
+        if context.env.disk.path().is_some() {
+            on_every_replica.push(worker("statistics", context, crate::statistics::run_projector));
         }
+        let branch = leader.clone();
+        on_every_replica.push(worker("leadership", context, move |context| {
+            let branch = branch.clone();
+            follow_leadership(context.replica, move |term| branch.set_term(term))
+        }));
+        Self { on_every_replica, leader }
     }
 
-    /// Kills all actors immediately.
-    pub fn kill(self) {
-        self.root.kill();
+    /// Stops all workers and actors, and waits for them.
+    pub async fn stop(mut self) {
+        // In this order, so that the leader's tasks are not started again.
+        for task in std::mem::take(&mut self.on_every_replica) {
+            task.stop().await;
+        }
+        let of_leader = std::mem::take(&mut *self.leader.tasks.lock());
+        for task in of_leader {
+            task.stop().await;
+        }
     }
 }
 
-/// Returns the actors that run only on the leader.
-fn leader_children(context: &Context, external: &ExternalSystems, leadership: &LeadershipTerm) -> Vec<Child> {
-    let effects = {
-        let (context, leadership) = (context.clone(), leadership.clone());
-        Child::new("effect worker", move || (EffectWorker, (context.clone(), leadership.clone())))
-    };
-    let sms = {
-        let context = context.clone();
-        let external = external.clone();
-        let leadership = leadership.clone();
-        match external.smsc {
-            Some(open) => Child::new("SMS dispatcher", move || {
-                (SmsDispatcher, (context.clone(), open.clone(), leadership.clone()))
-            }),
-            None => {
-                Child::new("sms relay", move || (SmsRelay, (context.clone(), external.sms.clone(), leadership.clone())))
+impl Drop for Tree {
+    fn drop(&mut self) {
+        self.on_every_replica.clear();
+        self.leader.set_term(None);
+    }
+}
+
+/// The tasks that run only on the leader.
+struct LeaderBranch {
+    context: Context,
+    external: ExternalSystems,
+    jobs: Vec<LeaderJob>,
+    tasks: Mutex<Vec<Supervised>>,
+}
+
+impl LeaderBranch {
+    /// Stops the tasks of the last term, and starts those of `term`. The former cannot propose any more, because each
+    /// proposal checks its term first.
+    fn set_term(&self, term: Option<&LeadershipTerm>) {
+        let old = std::mem::take(&mut *self.tasks.lock());
+        if !old.is_empty() {
+            tracing::info!("stopping the leader's actors");
+        }
+        drop(old);
+        if let Some(term) = term {
+            tracing::info!(term = term.term(), "this node is the leader; starting the leader's actors");
+            let tasks = self.start(term);
+            *self.tasks.lock() = tasks;
+        }
+    }
+
+    fn start(&self, term: &LeadershipTerm) -> Vec<Supervised> {
+        let Self { context, external, .. } = self;
+        let supervisor = &context.env.supervisor;
+        let arguments = (context.clone(), term.clone());
+        let effects = supervisor.actor("effect worker", move || (EffectWorker, arguments.clone()));
+        let sms = if let Some(open) = &external.smsc {
+            let arguments = (context.clone(), open.clone(), term.clone());
+            supervisor.actor("SMS dispatcher", move || (SmsDispatcher, arguments.clone()))
+        } else {
+            let arguments = (context.clone(), external.sms.clone(), term.clone());
+            supervisor.actor("SMS relay", move || (SmsRelay, arguments.clone()))
+        };
+        let arguments = (context.clone(), context.sps.clone(), term.clone());
+        let webhooks = supervisor.actor("webhook dispatcher", move || (WebhookDispatcher, arguments.clone()));
+        let mut tasks = vec![effects, sms, webhooks];
+        tasks.extend(crate::accounting::leader_workers(context, term));
+        tasks.extend(crate::nation::leader_workers(context));
+        if !context.settings.audit.key.is_empty() {
+            let term = term.clone();
+            tasks.push(worker("checkpointer", context, move |context| checkpoints::run(context, term.clone())));
+        }
+        tasks.extend(self.jobs.iter().map(|&(name, job)| worker(name, context, job)));
+        tasks
+    }
+}
+
+/// Calls `set_term` when the replica gains or loses the leadership.
+///
+/// A loss is reported immediately, a gain only after the entries of earlier terms are applied. Otherwise an actor could
+/// read a call or an SMS as unsent, mistake the previous leader's record of sending it for its own, and send it again.
+async fn follow_leadership(replica: Replica, set_term: impl Fn(Option<&LeadershipTerm>)) {
+    let mut changes = replica.watch();
+    let mut known = None;
+    loop {
+        let leadership = LeadershipTerm::of(&replica, &changes.borrow_and_update());
+        let term = leadership.as_ref().map(LeadershipTerm::term);
+        // The status changes with every entry, but the leadership rarely does.
+        if known.replace(term) != Some(term) {
+            // Any earlier term has ended, even if this replica also leads the new one.
+            set_term(None);
+            if let Some(leadership) = leadership
+                && leadership.catch_up().await
+            {
+                set_term(Some(&leadership));
             }
         }
-    };
-    let webhooks = {
-        let (context, leadership) = (context.clone(), leadership.clone());
-        Child::new("webhook dispatcher", move || {
-            (WebhookDispatcher, (context.clone(), context.sps.clone(), leadership.clone()))
-        })
-    };
-    let mut children = vec![effects, sms, webhooks];
-    children.extend(crate::accounting::leader_workers(context, leadership));
-    children.extend(crate::nation::leader_workers(context));
-    if !context.settings.audit.key.is_empty() {
-        let (context, leadership) = (context.clone(), leadership.clone());
-        children.push(Child::new("checkpointer", move || (Checkpointer, (context.clone(), leadership.clone()))));
+        if changes.changed().await.is_err() {
+            return set_term(None);
+        }
     }
-    children
 }
 
 #[cfg(test)]

@@ -1,20 +1,21 @@
-//! Tests of the supervision tree: the leader's actors, restarts and escalation.
+//! Tests of the leader's branch of the supervision tree.
 
 #![allow(clippy::unwrap_used, reason = "tests")]
 
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+use std::time::Duration;
 
-use mpss_domain::command;
-use mpss_domain::{Command, Effect, EffectId, Money, State};
-use ractor::{ActorProcessingErr, SupervisionEvent};
-use tokio::sync::watch;
+use mpss_cluster::{Member, ReplicaOptions};
+use mpss_domain::{Command, Effect, EffectId, Money, State, command};
+use mpss_runtime::Clock;
+use mpss_runtime::memory::{Crash, Device};
+use mpss_runtime::real::{TcpTransport, TokioSpawner};
+use mpss_runtime::testing::{SingleThreadSpawner, TestRandom, VirtualClock};
 
-use super::node_supervisor::NodeMessage;
-use super::supervisor::{Child, Supervisor};
 use super::*;
-use crate::actors::leadership::{LeadershipTerm, RecordError};
-use crate::actors::tasks::Task;
-use crate::test_province::{TestNode, eventually, local};
+use crate::actors::leadership::RecordError;
+use crate::test_province::{TestNode, eventually, guangdong, local};
 
 fn sent_sms(state: &State) -> usize {
     state.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::Sms { .. })).count()
@@ -27,8 +28,10 @@ async fn leader_actors_run_only_while_the_replica_leads() {
     node.open(local(1), Money::ZERO).await;
     node.until("the SMS is sent", |state| (sent_sms(state) == 0).then_some(())).await;
 
-    tree.root.send_message(NodeMessage::Leads(None)).unwrap();
-    eventually("the leader's actors have stopped", || tree.root.get_children().len() == 2).await;
+    tree.leader.set_term(None);
+    let is_stopped =
+        || node.context.env.supervisor.tasks().iter().all(|task| task.branch != "leader" || task.running == 0);
+    eventually("the leader's actors have stopped", is_stopped).await;
     node.open(local(2), Money::ZERO).await;
     let attempts = node.smsc.totals().requests;
 
@@ -36,7 +39,7 @@ async fn leader_actors_run_only_while_the_replica_leads() {
     let leadership = LeadershipTerm::of(&node.context.replica, &status);
     assert_eq!(sent_sms(&node.context.replica.view()), 1);
     assert_eq!(node.smsc.totals().requests, attempts, "a follower sends nothing");
-    tree.root.send_message(NodeMessage::Leads(leadership)).unwrap();
+    tree.leader.set_term(leadership.as_ref());
     node.until("the next leader sends the SMS", |state| (sent_sms(state) == 0).then_some(())).await;
     tree.stop().await;
 }
@@ -56,91 +59,48 @@ async fn proposal_in_an_ended_term_fails() {
     assert!(LeadershipTerm::of(&node.context.replica, &status).is_none());
 }
 
-/// An actor that fails as soon as it runs, the first `fails` times.
-struct FailingActor {
-    started: Arc<AtomicU32>,
-    fails: u32,
-}
-
-impl Actor for FailingActor {
-    type Msg = ();
-    type State = ();
-    type Arguments = ();
-
-    async fn pre_start(&self, myself: ActorRef<()>, (): ()) -> Result<(), ActorProcessingErr> {
-        if self.started.fetch_add(1, Ordering::SeqCst) < self.fails {
-            myself.send_message(())?;
-        }
-        Ok(())
-    }
-
-    async fn handle(&self, _myself: ActorRef<()>, (): (), (): &mut ()) -> Result<(), ActorProcessingErr> {
-        Err("on purpose".into())
-    }
-}
-
-/// A parent actor that signals when its supervisor child terminates.
-struct Parent(watch::Sender<bool>);
-
-impl Actor for Parent {
-    type Msg = ();
-    type State = ();
-    type Arguments = ();
-
-    async fn pre_start(&self, _myself: ActorRef<()>, (): ()) -> Result<(), ActorProcessingErr> {
-        Ok(())
-    }
-
-    async fn handle_supervisor_evt(
-        &self,
-        _myself: ActorRef<()>,
-        event: SupervisionEvent,
-        (): &mut (),
-    ) -> Result<(), ActorProcessingErr> {
-        if ended(&event).is_some() {
-            self.0.send_replace(true);
-        }
-        Ok(())
-    }
-}
-
-async fn supervise(node: &TestNode, fails: u32) -> (Arc<AtomicU32>, watch::Receiver<bool>) {
-    let started = Arc::new(AtomicU32::new(0));
-    let (sender, abandoned) = watch::channel(false);
-    let (parent, _) = Actor::spawn(None, Parent(sender), ()).await.unwrap();
-    let counted = started.clone();
-    let child = Child::new("fragile", move || (FailingActor { started: counted.clone(), fails }, ()));
-    let supervisor = Supervisor::new("test", node.context.env.clone(), vec![child]);
-    Actor::spawn_linked(None, supervisor, (), parent.get_cell()).await.unwrap();
-    (started, abandoned)
+/// Starts the only replica of a group on `device`.
+async fn start(device: &Device, clock: &VirtualClock) -> (Replica, Arc<TokioSpawner>) {
+    let spawner = Arc::new(TokioSpawner::new());
+    let transport = Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap());
+    let env = Env::new(
+        Arc::new(clock.clone()),
+        Arc::new(TestRandom::default()),
+        Arc::new(SingleThreadSpawner(spawner.clone())),
+        device.open(),
+        transport,
+    );
+    let member = Member { raft_address: "127.0.0.1:1".to_owned(), http_url: "http://127.0.0.1:1".to_owned() };
+    let members = BTreeMap::from([(1, member)]);
+    let options = ReplicaOptions { segment_bytes: 1 << 20, ..ReplicaOptions::new(1, guangdong(), members) };
+    let fatal = Arc::new(|reason: String| panic!("fatal replica error: {reason}"));
+    let replica = Replica::start(options, env, fatal).await.unwrap();
+    (replica, spawner)
 }
 
 #[tokio::test(start_paused = true)]
-async fn failed_child_is_restarted_up_to_the_limit() {
-    let node = TestNode::start().await;
-    let (started, abandoned) = supervise(&node, 3).await;
-    eventually("it runs at the fourth start", || started.load(Ordering::SeqCst) == 4).await;
-    assert!(!*abandoned.borrow());
+async fn leadership_is_reported_only_after_earlier_entries_are_applied() {
+    let (device, clock) = (Device::default(), VirtualClock::default());
+    // With this latency, a replica leads for 10 ms before it commits the first entry of its term.
+    let disk_clock = clock.clone();
+    device.set_latency(Arc::new(move || disk_clock.sleep(Duration::from_millis(10))));
+    let (predecessor, spawner) = start(&device, &clock).await;
+    let last = predecessor.propose(Command::Tick.into()).await.unwrap().index;
+    // The entry is durable, but the commit index would only be written with the next one.
+    device.crash(Crash::Lost);
+    spawner.abort_all();
 
-    let (started, mut abandoned) = supervise(&node, u32::MAX).await;
-    abandoned.wait_for(|abandoned| *abandoned).await.unwrap();
-    assert_eq!(started.load(Ordering::SeqCst), 6, "one start and five restarts");
-}
-
-#[tokio::test(start_paused = true)]
-async fn task_that_keeps_panicking_is_restarted_until_it_is_dropped() {
-    let node = TestNode::start().await;
-    let (sender, mut starts) = watch::channel(0_u32);
-    let task = Task::keep_running(&node.context.env, "fragile", move || {
-        sender.send_modify(|count| *count += 1);
-        let count = *sender.borrow();
-        async move {
-            assert!(count > 7, "on purpose");
-            std::future::pending::<()>().await;
+    let (replica, _spawner) = start(&device, &clock).await;
+    assert!(replica.read(State::index) < last, "the last entry is not applied at startup");
+    let index = Arc::new(OnceLock::new());
+    let reader = replica.clone();
+    let first = index.clone();
+    tokio::spawn(follow_leadership(replica, move |term| {
+        if term.is_some() {
+            first.get_or_init(|| reader.read(State::index));
         }
-    });
-    let restarted = starts.wait_for(|count| *count == 8).await.is_ok();
-    assert!(restarted, "the task has ended");
-    drop(task);
-    assert!(starts.changed().await.is_err(), "the work is dropped with its task");
+    }));
+    eventually("leadership is reported", || index.get().is_some()).await;
+    let applied = *index.get().unwrap();
+    assert!(applied >= last, "leadership was reported at entry {applied}, before entry {last}");
 }

@@ -16,7 +16,8 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use mpss_domain::LogTime;
-use mpss_runtime::{BoxFuture, Clock, Env, TaskHandle};
+use mpss_runtime::OnDrop;
+use mpss_runtime::{BoxFuture, Clock, Env, Supervised};
 use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
@@ -84,18 +85,12 @@ struct Shared {
 pub struct TcpBankLink {
     shared: Arc<Shared>,
     clock: Arc<dyn Clock>,
-    task: TaskHandle,
+    _task: Supervised,
 }
 
 impl std::fmt::Debug for TcpBankLink {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("TcpBankLink").field("open", &self.is_open()).finish_non_exhaustive()
-    }
-}
-
-impl Drop for TcpBankLink {
-    fn drop(&mut self) {
-        self.task.abort();
     }
 }
 
@@ -105,8 +100,8 @@ impl TcpBankLink {
     pub fn spawn(options: BankLinkOptions, wire: Arc<Wire>, env: &Env) -> Self {
         let shared = Arc::new(Shared::new(options.in_flight_max));
         let connector = Connector { shared: shared.clone(), options, wire, env: env.clone() };
-        let task = env.spawner.spawn("bank connection", Box::pin(async move { connector.run().await }));
-        Self { shared, clock: env.clock.clone(), task }
+        let task = env.supervisor.restarting_with("bank connection", connector, Connector::run);
+        Self { shared, clock: env.clock.clone(), _task: task }
     }
 
     /// Returns `true` if the connection is signed on.
@@ -202,6 +197,7 @@ impl BankLink for TcpBankLink {
 }
 
 /// The background task that maintains the connection.
+#[derive(Clone)]
 struct Connector {
     shared: Arc<Shared>,
     options: BankLinkOptions,
@@ -256,14 +252,19 @@ fn response_to(message: &Message) -> Option<Message> {
 }
 
 impl Connector {
+    fn mark_down(&self) {
+        metrics::gauge!("mpss_bank_connected", "address" => self.options.address.clone()).set(0);
+        self.shared.open.send_replace(None);
+        // Fail the requests in flight: their responses can no longer arrive.
+        self.shared.waiting.lock().clear();
+    }
+
     async fn run(self) {
         let (mut failures, mut last_reason) = (0_u32, String::new());
         loop {
+            let connection = OnDrop(|| self.mark_down());
             let reason = self.run_connection(&mut failures).await;
-            metrics::gauge!("mpss_bank_connected", "address" => self.options.address.clone()).set(0);
-            self.shared.open.send_replace(None);
-            // Fail the requests in flight: their responses can no longer arrive.
-            self.shared.waiting.lock().clear();
+            drop(connection);
             // Further attempts that fail in the same way are not logged.
             if let Err(reason) = reason
                 && (std::mem::replace(&mut last_reason, reason.to_string()) != last_reason || failures == 0)

@@ -222,7 +222,8 @@ impl<P: Protocol> Link<P> {
                 env: env.clone(),
                 inbound_sender: inbound_sender.clone(),
             };
-            env.spawner.spawn("SMSC session", Box::pin(async move { session.run().await }));
+            // A session outlives the link until it has logged out.
+            env.supervisor.restarting_with("SMSC session", Arc::new(session), Session::run).detach();
         }
         let inbound = tokio::sync::Mutex::new(inbound);
         Self { protocol, shared, window, response_timeout, clock: env.clock.clone(), inbound }

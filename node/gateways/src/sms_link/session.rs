@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use mpss_domain::LogTime;
 use mpss_runtime::Env;
+use mpss_runtime::OnDrop;
 use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 
@@ -62,7 +63,14 @@ impl<P: Protocol> Session<P> {
         &self.shared.binds[self.index]
     }
 
-    pub(super) async fn run(self) {
+    pub(super) async fn run(self: Arc<Self>) {
+        // Only a panic leaves the bind open.
+        let _closes = OnDrop(|| {
+            if self.bind().is_open() {
+                self.shared.set_open(self.bind(), None, self.env.clock.monotonic());
+                self.bind().waiting.lock().clear();
+            }
+        });
         let mut failures = 0_u32;
         let mut suspension = SUSPENSION;
         let mut last_reason = String::new();

@@ -52,6 +52,25 @@ pub struct NodeHealth {
     pub requests: u64,
     /// Number of those that were rejected because of overload.
     pub requests_shed: u64,
+    /// The supervision tree, by branch and name.
+    pub tasks: Vec<TaskHealth>,
+}
+
+/// The tasks of a node that have one name.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct TaskHealth {
+    /// `node`, `replica`, `leader`, or `requests` for tasks that serve one connection, request or step.
+    pub branch: String,
+    /// The name, such as `log writer`.
+    pub name: String,
+    /// Whether a failure stops the node. Other tasks are restarted, except those of `requests`.
+    pub is_essential: bool,
+    /// Number of tasks that are running.
+    pub running: u64,
+    /// Number of failures since the node started.
+    pub failures: u64,
+    /// Time of the last failure; null if there was none.
+    pub last_failure_ms: Option<u64>,
 }
 
 /// Space and speed of a volume.

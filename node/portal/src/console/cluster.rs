@@ -1,6 +1,6 @@
 //! The province's replicas, queues and external links (source §11). The page works without a leader.
 
-use mpss_client::{NodeHealth, StorageResponse, TopologyNode, TopologyState, byte_size, endpoints};
+use mpss_client::{NodeHealth, StorageResponse, TaskHealth, TopologyNode, TopologyState, byte_size, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
@@ -16,6 +16,8 @@ use super::health::{Group, Replica, days_left, link_status, since, since_caption
 const OLD_ITEM_MS: u64 = 300_000;
 /// The query parameter with the number of the voter whose replacement is shown.
 const REPLACE: &str = "replace";
+/// The query parameter with the number of the node whose supervision tree is shown.
+const TASKS: &str = "tasks";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::GroupRead)?;
@@ -49,6 +51,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let replaced = request.query.get(REPLACE).parse::<u64>().ok();
     if let Some(old) = group.replicas.iter().find(|replica| replica.votes && Some(replica.node) == replaced) {
         add_replacement(&mut page, &group, old.node);
+    }
+    let selected = request.query.get(TASKS).parse::<u64>().ok();
+    if let Some(replica) = group.replicas.iter().find(|replica| Some(replica.node) == selected) {
+        let title = lang.t(format!("节点 {} 的后台任务", replica.node), format!("Tasks of node {}", replica.node));
+        let tree = replica.report.as_ref().map_or(&[][..], |report| &report.health.tasks);
+        page.panel(&title, None, |page| {
+            page.table_or(tasks(lang, tree), lang.t("该节点无响应。", "The node does not respond."));
+        });
     }
     page.columns(|page| {
         for replica in &group.replicas {
@@ -127,6 +137,7 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
             Cell::text(lang.t("移除…", "Remove…")).link(removal)
         }
     });
+    let tasks_link = Cell::text(lang.t("后台任务", "Tasks")).link(format!("{CLUSTER}?{TASKS}={node}"));
     let role = if is_down { label(lang, "unreachable") } else { replica.role.label(lang) };
     page.panel(&format!("{} · {role}", node_name(lang, replica.node)), None, |page| {
         page.facts(facts);
@@ -134,9 +145,7 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
             for form in forms {
                 page.form(form);
             }
-            if let Some(link) = link {
-                page.links(vec![link]);
-            }
+            page.links([tasks_link].into_iter().chain(link).collect());
         });
     });
 }
@@ -186,6 +195,7 @@ fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'st
     let rebuilt = rebuilt.map(|percent| lang.t(format!("重建中 {percent}%"), format!("rebuilding, {percent}%")));
     let version =
         replica.newest_state_version.map(|version| format!("{} {version}", lang.t("状态版本", "state version")));
+    let failures: u64 = health.tasks.iter().map(|task| task.failures).sum();
     let sign = if health.clock_ahead_ms < 0 { "-" } else { "" };
     let expiry = health.certificates.iter().map(|certificate| certificate.days_left).min();
     vec![
@@ -202,9 +212,39 @@ fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'st
             lang.t("时钟偏差", "Clock offset"),
             Cell::text(format!("{sign}{}", lang.duration(health.clock_ahead_ms.unsigned_abs()))),
         ),
+        (lang.t("任务异常次数", "Task failures"), Cell::count(failures).highlighted(failures > 0)),
         (lang.t("版本", "Build"), Cell::text(&health.build_version).caption(version.unwrap_or_default())),
         (lang.t("启动时间", "Started"), Cell::time(LogTime(health.started_at_ms))),
     ]
+}
+
+/// Returns the supervision tree, with the tasks that have failed first.
+fn tasks(lang: Lang, tree: &[TaskHealth]) -> Table {
+    let headings = [
+        lang.t("分支", "Branch"),
+        lang.t("任务", "Task"),
+        lang.t("运行中", "Running"),
+        lang.t("异常退出后", "After a failure"),
+        lang.t("异常次数", "Failures"),
+        lang.t("最近一次异常", "Last failure"),
+    ];
+    let mut tree: Vec<_> = tree.iter().collect();
+    tree.sort_by_key(|task| std::cmp::Reverse(task.last_failure_ms));
+    Table::new(headings).with_rows(tree.into_iter().map(|task| {
+        let consequence = match task.branch.as_str() {
+            _ if task.is_essential => lang.t("节点停止", "The node stops"),
+            "requests" => lang.t("仅本次请求失败", "Only that request fails"),
+            _ => lang.t("自动重启", "Restarted"),
+        };
+        [
+            Cell::text(&task.branch),
+            Cell::text(&task.name),
+            Cell::count(task.running),
+            Cell::text(consequence),
+            Cell::count(task.failures).highlighted(task.failures > 0),
+            task.last_failure_ms.map(|ms| Cell::time(LogTime(ms))).unwrap_or_default(),
+        ]
+    }))
 }
 
 fn queues(lang: Lang, health: &NodeHealth) -> Table {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use mpss_alarms::{AlarmInfo, Notification};
 use mpss_config::Partner;
-use mpss_core::actors::tasks::Task;
+use mpss_core::actors::worker::worker;
 use mpss_core::alarms;
 use mpss_core::context::{Context, StartupError};
 use mpss_domain::alarms::Severity;
@@ -14,6 +14,7 @@ use mpss_gateways::NoResponse;
 use mpss_gateways::alarm_webhook::AlarmWebhook;
 use mpss_gateways::snmp::{TrapSender, Value};
 use mpss_gateways::webhook_signing::WebhookSigner;
+use mpss_runtime::{OnDrop, Supervised};
 use serde_json::json;
 
 /// Time in which a node that stops on a fatal error tries to deliver its alarm.
@@ -133,7 +134,7 @@ impl Target {
 pub(super) struct AlarmDelivery {
     context: Context,
     targets: Arc<[Target]>,
-    tasks: [Task; 3],
+    tasks: Vec<Supervised>,
 }
 
 impl AlarmDelivery {
@@ -154,14 +155,12 @@ impl AlarmDelivery {
             context.alarms.with_table(|table, _| table.set_target(target.name(), false));
         }
         let targets: Arc<[Target]> = targets.into();
-        let delivering = context.clone();
-        let probing = context.clone();
         let shared = targets.clone();
-        let tasks = [
-            Task::keep_running(env, "alarm delivery", move || run(delivering.clone(), shared.clone())),
-            Task::keep_running(env, "province probes", move || probe_provinces(probing.clone())),
-            alarms::start(context),
+        let mut tasks = vec![
+            worker("alarm delivery", context, move |context| run(context, shared.clone())),
+            worker("province probes", context, probe_provinces),
         ];
+        tasks.extend(alarms::start(context));
         Ok(Self { context: context.clone(), targets, tasks })
     }
 
@@ -189,6 +188,12 @@ impl AlarmDelivery {
 }
 
 async fn run(context: Context, targets: Arc<[Target]>) {
+    // While this task is not running, another replica must deliver.
+    let _gives_way = OnDrop(|| {
+        for target in &*targets {
+            context.alarms.with_table(|table, _| table.set_target(target.name(), true));
+        }
+    });
     let mut evaluations = context.alarms.evaluations();
     while evaluations.changed().await.is_ok() {
         alarms::exchange(&context).await;

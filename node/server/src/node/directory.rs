@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_channels::peer::directory::PATH;
-use mpss_core::actors::tasks::Task;
 use mpss_core::context::Context;
 use mpss_domain::directory::{Announcement, DirectoryChange};
 use mpss_domain::{Command, CommandEnvelope, ProvinceId};
 use mpss_routing::http::HttpPeers;
+use mpss_runtime::Supervised;
 
 use super::NodeTls;
 
@@ -18,12 +18,14 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of consecutive failed announcements that are not logged. A starting node has no leader yet.
 const QUIET_FAILURES: u32 = 4;
 
-pub(super) fn start(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Task {
-    let own = context.clone();
-    let work = async move {
-        tokio::join!(apply_directory(&own, &peers, &tls), announce_periodically(&own, &tls));
-    };
-    Task::start(&context.env, "directory", Box::pin(work))
+pub(super) fn start(context: &Context, peers: Arc<HttpPeers>, tls: NodeTls) -> Supervised {
+    context.env.supervisor.restarting_with(
+        "directory",
+        (context.clone(), peers, tls),
+        |(context, peers, tls)| async move {
+            tokio::join!(apply_directory(&context, &peers, &tls), announce_periodically(&context, &tls));
+        },
+    )
 }
 
 async fn apply_directory(context: &Context, peers: &HttpPeers, tls: &NodeTls) {

@@ -8,10 +8,11 @@ use metrics::{counter, gauge};
 use mpss_alarms::nation::NationStatus;
 use mpss_alarms::{AlarmState, NodeHealth};
 use mpss_cluster::Replica;
-use mpss_core::actors::tasks::Task;
+use mpss_core::actors::worker::worker;
 use mpss_core::context::Context;
 use mpss_domain::LogTime;
 use mpss_domain::State;
+use mpss_runtime::Supervised;
 
 /// Minimum interval between samples.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
@@ -19,18 +20,16 @@ const SAMPLE_INTERVAL: Duration = Duration::from_secs(2);
 const INTERVAL_FACTOR: u32 = 20;
 
 /// Starts sampling. Dropping the task stops it.
-pub(super) fn start(context: &Context) -> Task {
-    let here = context.clone();
-    let work = async move {
-        let clock = &here.env.clock;
+pub(super) fn start(context: &Context) -> Supervised {
+    worker("gauges", context, |context| async move {
+        let clock = &context.env.clock;
         loop {
             let started = clock.monotonic();
-            sample(&here);
+            sample(&context);
             let elapsed = clock.monotonic().saturating_sub(started);
             clock.sleep(SAMPLE_INTERVAL.max(elapsed * INTERVAL_FACTOR)).await;
         }
-    };
-    Task::start(&context.env, "gauges", Box::pin(work))
+    })
 }
 
 fn sample(context: &Context) {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use mpss_cluster::Role;
+use mpss_core::actors::worker::worker;
 use mpss_core::context::Context;
 use mpss_domain::{Command, CommandEnvelope, Outcome, State};
 
@@ -12,7 +13,7 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 /// Starts a task that creates the users and tokens in the settings, if there are any. It ends once the group has a user.
 pub(super) fn start_creating(context: &Context) {
     if !context.settings.initial_users.is_empty() {
-        context.env.spawner.spawn("initial users", Box::pin(create(context.clone())));
+        worker("initial users", context, create).detach();
     }
 }
 

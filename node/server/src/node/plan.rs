@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use mpss_cluster::Role;
 use mpss_config::Settings;
+use mpss_core::actors::worker::worker;
 use mpss_core::context::Context;
 use mpss_domain::{Command, CommandEnvelope, NumberPlan};
 use mpss_routing::{national_plan, parse_plan_bytes};
@@ -32,8 +33,7 @@ async fn read(setting: &'static str, path: &str) -> Result<Option<Vec<u8>>, Node
 
 /// Starts a task that installs `plan`. It ends once any plan is active.
 pub(super) fn start_installing(context: &Context, plan: NumberPlan) {
-    let task = install(context.clone(), plan);
-    context.env.spawner.spawn("number plan", Box::pin(task));
+    worker("number plan", context, move |context| install(context, plan.clone())).detach();
 }
 
 async fn install(context: Context, plan: NumberPlan) {

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_core::actors::tasks::Task;
-use mpss_runtime::Env;
+use mpss_runtime::{Env, Supervised};
 
 /// Interval between samples. A stall appears shorter than it was by up to this much.
 const INTERVAL: Duration = Duration::from_millis(50);
@@ -11,9 +10,9 @@ const INTERVAL: Duration = Duration::from_millis(50);
 const SAMPLES_PER_FOLD: u32 = 100;
 
 /// Starts sampling. Dropping the task stops it.
-pub(super) fn start(env: &Env) -> Task {
-    let (clock, lag) = (env.clock.clone(), metrics::histogram!("mpss_runtime_lag_seconds"));
-    let work = async move {
+pub(super) fn start(env: &Env) -> Supervised {
+    env.supervisor.restarting_with("runtime lag", env.clock.clone(), |clock| async move {
+        let lag = metrics::histogram!("mpss_runtime_lag_seconds");
         loop {
             for _ in 0..SAMPLES_PER_FOLD {
                 let due = clock.monotonic() + INTERVAL;
@@ -22,6 +21,5 @@ pub(super) fn start(env: &Env) -> Task {
             }
             crate::telemetry::fold_histograms();
         }
-    };
-    Task::start(env, "runtime lag", Box::pin(work))
+    })
 }

@@ -1,5 +1,6 @@
 //! The HTTP servers of a node. They start last and stop first.
 
+use std::net::TcpListener;
 use std::sync::Arc;
 
 use axum::Router;
@@ -16,8 +17,8 @@ use mpss_http::in_flight::InFlight;
 use mpss_http::proxies::TrustedProxies;
 use mpss_http::{ServeOptions, drain, serve};
 use mpss_pages::knowledge_base::KnowledgeBase;
-use mpss_runtime::TaskHandle;
-use tokio::sync::{oneshot, watch};
+use mpss_runtime::Supervised;
+use tokio::sync::watch;
 
 use super::Listeners;
 use crate::capabilities::SITE_MAP;
@@ -76,12 +77,13 @@ impl Services {
     }
 }
 
-/// The running servers and their shutdown signal.
+/// The running servers and their shutdown signal. Dropping it aborts them.
 pub(super) struct Servers {
     shutdown: watch::Sender<bool>,
-    tasks: Vec<(TaskHandle, oneshot::Receiver<()>)>,
+    /// Each socket stays open here, so that its task can accept from it again after a panic.
+    tasks: Vec<(Arc<TcpListener>, Supervised)>,
     /// The task that renews the certificate.
-    tls_refresher: Option<TaskHandle>,
+    tls_refresher: Option<Supervised>,
 }
 
 impl Servers {
@@ -124,38 +126,32 @@ impl Servers {
                 let local_only = handshake.is_none() && context.settings.auth.local_only;
                 let proxies = options.proxies.clone().filter(|_| !local_only);
                 let options = ServeOptions { local_only, proxies, ..options.clone() };
-                let operator = serve(listener, handshake, router, options, context.env.clone(), shut.clone());
-                let (ended, end) = oneshot::channel();
-                let task = async move {
-                    operator.await;
-                    // The receiver is gone if the node was killed.
-                    let _ = ended.send(());
-                };
-                (context.env.spawner.spawn("listener", Box::pin(task)), end)
+                let socket = Arc::new(listener);
+                let inputs = (Arc::downgrade(&socket), handshake, router, options, env.clone(), shut.clone());
+                let task = env.supervisor.restarting_with("listener", inputs, |inputs| async move {
+                    let (socket, handshake, router, options, env, shut) = inputs;
+                    let Some(listener) = socket.upgrade().map(|socket| socket.try_clone()) else { return };
+                    serve(listener.expect("a free file descriptor"), handshake, router, options, env, shut).await;
+                });
+                (socket, task)
             })
             .collect();
-        let tls_refresher = tls
-            .is_on()
-            .then(|| env.spawner.spawn_dedicated("tls", Box::pin(tls.refresh_periodically(env.clock.clone()))));
+        let tls_refresher = tls.is_on().then(|| {
+            let inputs = (tls, env.clock.clone());
+            env.supervisor
+                .blocking()
+                .restarting_with("certificates", inputs, |(tls, clock)| tls.refresh_periodically(clock))
+        });
         Self { shutdown, tasks, tls_refresher }
     }
 
     /// Stops accepting connections, and waits for the requests in flight.
     pub(super) async fn close(self) {
+        let tasks: Vec<_> = self.tasks.into_iter().map(|(_socket, task)| task).collect();
         self.shutdown.send_replace(true);
-        if let Some(tls_refresher) = self.tls_refresher {
-            tls_refresher.abort();
-        }
-        for (_, end) in self.tasks {
-            // An aborted server has also stopped.
-            let _ = end.await;
-        }
-    }
-
-    /// Aborts all servers.
-    pub(super) fn abort(self) {
-        for task in self.tasks.into_iter().map(|(task, _)| task).chain(self.tls_refresher) {
-            task.abort();
+        drop(self.tls_refresher);
+        for task in tasks {
+            task.finished().await;
         }
     }
 }

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use mpss_config::Partner;
-use mpss_core::actors::tasks::Task;
+use mpss_core::actors::worker::worker;
 use mpss_core::context::{Context, StartupError};
 use mpss_gateways::otlp::Collector;
+use mpss_runtime::Supervised;
 use mpss_traces::Tracer;
 
 /// Pause after the queue has been emptied or an export has failed.
@@ -14,14 +15,12 @@ const INTERVAL: Duration = Duration::from_millis(500);
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Starts the export, or returns `None` if tracing is off.
-pub(super) fn start(context: &Context) -> Result<Option<Task>, StartupError> {
+pub(super) fn start(context: &Context) -> Result<Option<Supervised>, StartupError> {
     let Some(tracer) = context.tracer.clone() else { return Ok(None) };
     let tls = context.partner_tls.of(Partner::Traces);
     let collector =
         Collector::new(&context.settings.telemetry.traces_url, TIMEOUT, &tls).map_err(StartupError::no_client)?;
-    let own = context.clone();
-    let work = move || run(own.clone(), tracer.clone(), collector.clone());
-    Ok(Some(Task::keep_running(&context.env, "trace export", work)))
+    Ok(Some(worker("trace export", context, move |context| run(context, tracer.clone(), collector.clone()))))
 }
 
 async fn run(context: Context, tracer: Tracer, collector: Collector) {

@@ -48,7 +48,7 @@ pub use mpss_alarms::topology::{
 };
 pub use mpss_alarms::{
     AcknowledgeAlarmRequest, AlarmAcknowledgement, AlarmInfo, AlarmState, AlarmsResponse, BackupHealth,
-    CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth, TestAlarmResponse,
+    CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth, TaskHealth, TestAlarmResponse,
 };
 pub use orders::*;
 pub use policies::*;

@@ -20,6 +20,7 @@ use axum::http::HeaderValue;
 use axum::http::header::RETRY_AFTER;
 use axum::response::{IntoResponse, Response};
 use mpss_core::context::Context;
+use mpss_runtime::OnDrop;
 use mpss_runtime::{Clock, Spawner};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
@@ -180,6 +181,12 @@ impl Admission {
     }
 
     async fn check_queues(self: Arc<Self>) {
+        // After a panic, the next queued request must start this task again.
+        let _ends = OnDrop(|| {
+            if std::thread::panicking() {
+                self.state.lock().queued_since = None;
+            }
+        });
         loop {
             self.clock.sleep(TICK).await;
             self.admit_queued();

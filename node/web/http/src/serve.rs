@@ -85,6 +85,9 @@ impl ServeOptions {
 /// Serves `router` on `listener`, with TLS if `handshake` is given. Requires a tokio runtime.
 ///
 /// Once `shutdown` is `true`, waits up to `shutdown_timeout` for the requests in flight and returns.
+///
+/// # Panics
+/// If the socket cannot be used, so that the supervisor tries again.
 pub async fn serve(
     listener: std::net::TcpListener,
     handshake: Option<Arc<dyn Handshake>>,
@@ -106,7 +109,7 @@ pub async fn serve(
             serve_on(acceptor, router, options, env, shutdown).await;
         }
         (Ok(listener), None) => serve_on(listener, router, options, env, shutdown).await,
-        (Err(error), _) => tracing::error!(%error, "cannot start the listener"),
+        (Err(error), _) => panic!("cannot start the listener: {error}"),
     }
 }
 

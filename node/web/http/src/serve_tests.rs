@@ -30,13 +30,13 @@ struct TestServer {
 async fn open(router: Router, change: impl FnOnce(&mut ServeOptions)) -> TestServer {
     advance_in_steps();
     let dir = tempfile::tempdir().unwrap();
-    let env = Env {
-        clock: Arc::new(TokioClock::new()),
-        random: Arc::new(OsRandom),
-        spawner: Arc::new(TokioSpawner::new()),
-        disk: Arc::new(FileDisk::open(dir.path()).unwrap()),
-        transport: Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap()),
-    };
+    let env = Env::new(
+        Arc::new(TokioClock::new()),
+        Arc::new(OsRandom),
+        Arc::new(TokioSpawner::new()),
+        Arc::new(FileDisk::open(dir.path()).unwrap()),
+        Arc::new(TcpTransport::bind("127.0.0.1:0").await.unwrap()),
+    );
     let mut options = ServeOptions {
         connections_max: 16,
         address_connections_max: usize::MAX,

@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
+use super::Watcher;
 use super::frame::{self, FRAME_BYTES_MAX, Frame, FrameReader, Kind};
 use crate::real::handshake::{Handshake, Stream, close_when_silent};
 use crate::{BoxFuture, CallError};
@@ -44,6 +45,7 @@ pub(super) struct Peer {
     address: String,
     handshake: Arc<dyn Handshake>,
     runtime: Handle,
+    watcher: Watcher,
     next_id: AtomicU32,
     closed: AtomicBool,
     link: Mutex<Link>,
@@ -58,12 +60,19 @@ struct Link {
 }
 
 impl Peer {
-    pub(super) fn new(number: u64, address: &str, handshake: Arc<dyn Handshake>, runtime: Handle) -> Arc<Self> {
+    pub(super) fn new(
+        number: u64,
+        address: &str,
+        handshake: Arc<dyn Handshake>,
+        runtime: Handle,
+        watcher: Watcher,
+    ) -> Arc<Self> {
         Arc::new(Self {
             number,
             address: address.to_owned(),
             handshake,
             runtime,
+            watcher,
             next_id: AtomicU32::new(1),
             closed: AtomicBool::new(false),
             link: Mutex::new(Link { queue: None, task: None, retry_at: None, backoff: BACKOFF_MIN }),
@@ -149,7 +158,8 @@ impl Peer {
         assert!(sent.is_ok(), "a fresh queue has room");
         link.queue = Some(queue);
         let peer = self.clone();
-        link.task = Some(self.runtime.spawn(async move { peer.run(calls).await }).abort_handle());
+        let connection = self.watcher.watch("connection to a replica", async move { peer.run(calls).await });
+        link.task = Some(self.runtime.spawn(connection).abort_handle());
         Ok(())
     }
 

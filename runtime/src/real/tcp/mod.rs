@@ -28,7 +28,7 @@ pub use frame::{FRAME_BYTES_MAX, framed, unframed};
 
 use super::handshake::{Acceptor, Handshake, Plaintext};
 use crate::transport::ServeGuard;
-use crate::{BoxFuture, CallError, Handler, Transport};
+use crate::{BoxFuture, CallError, Handler, Supervisor, Transport};
 
 /// The TCP transport. Dropping it closes its outgoing connections.
 pub struct TcpTransport {
@@ -42,6 +42,20 @@ pub struct TcpTransport {
     handshake: Arc<dyn Handshake>,
     /// Keyed by replica number and address: a replacement at the same address authenticates with another name.
     peers: Mutex<HashMap<(u64, String), Arc<client::Peer>>>,
+    watcher: Mutex<Watcher>,
+}
+
+/// The supervision tree that lists the connections, once the transport belongs to a node.
+#[derive(Clone, Default)]
+struct Watcher(Option<Supervisor>);
+
+impl Watcher {
+    fn watch(&self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) -> BoxFuture<'static, ()> {
+        match &self.0 {
+            Some(supervisor) => supervisor.watch(name, work),
+            None => Box::pin(work),
+        }
+    }
 }
 
 /// Guard that counts as an active listener until dropped.
@@ -82,6 +96,7 @@ impl TcpTransport {
             listening: watch::Sender::default(),
             handshake,
             peers: Mutex::new(HashMap::new()),
+            watcher: Mutex::default(),
         })
     }
 
@@ -101,9 +116,13 @@ impl TcpTransport {
         }
     }
 
+    fn watcher(&self) -> Watcher {
+        self.watcher.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     fn peer(&self, to: u64, address: &str) -> Arc<client::Peer> {
         let mut peers = self.peers.lock().unwrap_or_else(PoisonError::into_inner);
-        let new = || client::Peer::new(to, address, self.handshake.clone(), self.runtime.clone());
+        let new = || client::Peer::new(to, address, self.handshake.clone(), self.runtime.clone(), self.watcher());
         peers.entry((to, address.to_owned())).or_insert_with(new).clone()
     }
 
@@ -135,6 +154,10 @@ impl Drop for TcpTransport {
 }
 
 impl Transport for TcpTransport {
+    fn report_to(&self, supervisor: &Supervisor) {
+        *self.watcher.lock().unwrap_or_else(PoisonError::into_inner) = Watcher(Some(supervisor.clone()));
+    }
+
     fn call(
         &self,
         to: u64,
@@ -150,12 +173,16 @@ impl Transport for TcpTransport {
             let mut listener = Acceptor::new(self.listen().await?, self.handshake.clone());
             listener.closes_when_silent = true;
             let listening = ListenerGuard::new(&self.listening);
+            let watcher = self.watcher();
             let serving = self.runtime.spawn(async move {
                 // Dropped last, so that `closed` completes only after the listener is gone.
                 let _guard = listening;
-                server::accept(listener, handler).await;
+                server::accept(listener, handler, watcher).await;
             });
-            Ok(ServeGuard::new(move || serving.abort()))
+            let abort = serving.abort_handle();
+            let mut guard = ServeGuard::new(move || abort.abort());
+            guard.listener = Some(serving);
+            Ok(guard)
         })
     }
 }

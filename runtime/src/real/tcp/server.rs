@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 
+use super::Watcher;
 use super::frame::{self, Frame, FrameReader, Kind};
 use crate::Handler;
 use crate::real::handshake::{AcceptedConnection, Acceptor, PeerIdentity};
@@ -19,7 +20,7 @@ const IN_FLIGHT_MAX: usize = 4_096;
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Accepts connections until aborted. Aborting also closes all of them.
-pub(super) async fn accept(mut listener: Acceptor, handler: Arc<dyn Handler>) {
+pub(super) async fn accept(mut listener: Acceptor, handler: Arc<dyn Handler>, watcher: Watcher) {
     let mut connections = JoinSet::new();
     loop {
         while connections.try_join_next().is_some() {}
@@ -30,17 +31,22 @@ pub(super) async fn accept(mut listener: Acceptor, handler: Arc<dyn Handler>) {
         match listener.accept().await {
             Ok(greeted) => {
                 let handler = handler.clone();
-                connections.spawn(async move {
+                let own = watcher.clone();
+                connections.spawn(watcher.watch("connection from a replica", async move {
                     // The client detects and handles a broken connection.
-                    let _ = serve_connection(greeted, handler).await;
-                });
+                    let _ = serve_connection(greeted, handler, own).await;
+                }));
             }
             Err(_) => tokio::time::sleep(ACCEPT_BACKOFF).await,
         }
     }
 }
 
-async fn serve_connection((stream, from): AcceptedConnection, handler: Arc<dyn Handler>) -> io::Result<()> {
+async fn serve_connection(
+    (stream, from): AcceptedConnection,
+    handler: Arc<dyn Handler>,
+    watcher: Watcher,
+) -> io::Result<()> {
     let from = match from {
         Some(PeerIdentity::Node(node)) => Some(node),
         Some(PeerIdentity::Client(_)) => return Err(io::ErrorKind::PermissionDenied.into()),
@@ -63,14 +69,14 @@ async fn serve_connection((stream, from): AcceptedConnection, handler: Arc<dyn H
             let work = handler.handle(from, frame.payload).ok_or(io::ErrorKind::PermissionDenied)?;
             let responses = responses.clone();
             while tasks.try_join_next().is_some() {}
-            tasks.spawn(async move {
+            tasks.spawn(watcher.watch("request of a replica", async move {
                 let payload = work.await;
                 let mut response = Frame { kind: Kind::Response, id: frame.id, checksum: 0, deadline_ms: 0, payload };
                 response.checksum = response.expected_checksum();
                 // The connection may be gone.
                 let _ = responses.send(response).await;
                 drop(permit);
-            });
+            }));
         }
         Ok(())
     };

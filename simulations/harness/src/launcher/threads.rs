@@ -161,7 +161,7 @@ async fn start(
         }
     };
     let node = Node::start_adapted(settings, env, listeners, Box::new(tap)).await.map_err(refused)?;
-    start_backup(&node.context().settings, &node.context().replica);
+    start_backup(node.context());
     Ok((node, spawner))
 }
 

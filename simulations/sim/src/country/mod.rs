@@ -23,6 +23,7 @@ use crate::oracle::{Monitor, Observation, Oracles, PropertyFactory, ReplicaTraff
 use crate::tally::Tally;
 use crate::world::{Calendar, Exchanges, Network, SeededRandom, SimClock, SimSpawner, Trace};
 
+mod backups;
 mod copies;
 mod disks;
 mod isag;
@@ -48,6 +49,8 @@ pub struct CountryPlan {
     pub hot_ms: u64,
     /// Whether the nodes accept voice calls and inbound SMS, which only steps and members of companies send.
     pub has_phones: bool,
+    /// Whether each node writes a backup, which only the fault `restore` needs.
+    pub has_backups: bool,
     /// Whether to record the data for a report.
     pub recorded: bool,
     /// Whether to print events as they occur.
@@ -78,6 +81,8 @@ struct Machine {
     /// `true` for an initial member of the group.
     is_initial_member: bool,
     device: Device,
+    /// The storage of its backup.
+    backup: Device,
     /// Highest state version of the installed binary, which runs from the next start.
     installed_version: StateVersion,
     /// Highest state version of the binary that was started last.
@@ -89,6 +94,26 @@ struct Machine {
     generation: u64,
     /// Extra latency of each sync, in milliseconds.
     slow_sync_ms: Arc<Mutex<(u64, u64)>>,
+}
+
+impl Machine {
+    /// Creates a stopped initial member with an empty disk.
+    fn initial(province: ProvinceId, number: u64, clock: SimClock) -> Self {
+        Self {
+            province,
+            number,
+            is_initial_member: true,
+            device: Device::default(),
+            backup: Device::default(),
+            installed_version: StateVersion::CURRENT,
+            running_version: StateVersion::CURRENT,
+            clock,
+            process: Process::Off,
+            starts: 0,
+            generation: 0,
+            slow_sync_ms: Arc::default(),
+        }
+    }
 }
 
 /// An error from starting a process.
@@ -185,19 +210,7 @@ impl Country {
         for province in country.plan().provinces.clone() {
             for position in 1..=country.plan().replicas {
                 let name = name_of(province, position);
-                let machine = Machine {
-                    province,
-                    number: position,
-                    is_initial_member: true,
-                    device: Device::default(),
-                    installed_version: StateVersion::CURRENT,
-                    running_version: StateVersion::CURRENT,
-                    clock: country.clock().for_other_machine(),
-                    process: Process::Off,
-                    starts: 0,
-                    generation: 0,
-                    slow_sync_ms: Arc::default(),
-                };
+                let machine = Machine::initial(province, position, country.clock().for_other_machine());
                 country.configure_disk(&name, &machine);
                 country.parts.machines.lock().insert(name, machine);
             }
@@ -418,13 +431,13 @@ impl Country {
             let clock = self.calendar().on(machine.province, machine.clock.paused_by(spawner.gate()));
             self.network().certify(name, NodeName { province: machine.province.code(), number: machine.number });
             self.parts.disks.read(name, &machine.device);
-            let env = Env {
-                clock: clock.clone(),
-                random: random as Arc<dyn Random>,
-                spawner: Arc::new(spawner.clone()),
-                disk: machine.device.open(),
-                transport: self.network().transport(&format!("{name}:82"), spawner.clone()),
-            };
+            let env = Env::new(
+                clock.clone(),
+                random as Arc<dyn Random>,
+                Arc::new(spawner.clone()),
+                machine.device.open(),
+                self.network().transport(&format!("{name}:82"), spawner.clone()),
+            );
             let provinces = self.plan().provinces.iter().filter(|other| **other != machine.province);
             let urls = provinces.map(|other| (*other, settings::urls(self, *other))).collect();
             let link = self.network().link(name);
@@ -456,6 +469,9 @@ impl Country {
                 let routers = [(Listener::Public, services.public), (Listener::Forwarded, services.peer)];
                 for (listener, router) in routers.into_iter().chain(services.restricted) {
                     self.network().listen_http(&format!("{name}:{}", access::port(listener)), spawner.clone(), router);
+                }
+                if self.plan().has_backups {
+                    self.start_backup(name, node.context());
                 }
                 self.set(name, Process::On { node: Box::new(node), spawner });
                 self.serve_isag(name);
@@ -555,6 +571,7 @@ impl Country {
         machine.number = highest.unwrap_or_default() + 1;
         machine.is_initial_member = false;
         machine.device = Device::default();
+        machine.backup = Device::default();
         machine.installed_version = self.target_version(machine.province);
         machine.clock = self.parts.clock.for_other_machine();
         machine.generation += 1;

@@ -152,13 +152,13 @@ impl Machine {
         let operator = Listener::bind(access::port(Operator), BTreeMap::new()).await?;
         let clock = Arc::new(HostClock::for_current_host());
         let start = self.shared.changes.fetch_add(1, Ordering::Relaxed);
-        let env = Env {
-            clock: clock.clone(),
-            random: self.context.random.named(&format!("{} {start}", self.name)),
-            spawner: Arc::new(HostSpawner::default()),
-            disk: self.device.open(),
-            transport: Arc::new(NoPeers),
-        };
+        let env = Env::new(
+            clock.clone(),
+            self.context.random.named(&format!("{} {start}", self.name)),
+            Arc::new(HostSpawner::default()),
+            self.device.open(),
+            Arc::new(NoPeers),
+        );
         let link = Arc::new(Link(Http::new(self.context.clone())));
         let urls = others.iter().map(|other| (*other, urls(*other))).collect();
         let external = ExternalSystems {

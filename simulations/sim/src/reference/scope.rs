@@ -218,6 +218,7 @@ impl Reference {
             | Command::RemoveBlocklistEntry(_)
             | Command::RepairClearing(_)
             | Command::CorrectPosition(_)
+            | Command::RecordJobFailure(_)
             | Command::ResolveTransfer(_)
             | Command::AcknowledgeAlarm(_)
             | Command::OpenWorkOrder(_)

@@ -37,7 +37,11 @@ pub(super) fn reference() -> String {
 /// `Key::from_parts("name", vec![Label::new("label", …)])`.
 fn labels() -> BTreeMap<String, Vec<String>> {
     let mut labels = BTreeMap::<String, Vec<String>>::new();
-    for source in ["cluster/src", "node"].into_iter().flat_map(sources).filter(|source| source.contains("\"mpss_")) {
+    for source in ["cluster/src", "node", "runtime/src/supervision"]
+        .into_iter()
+        .flat_map(sources)
+        .filter(|source| source.contains("\"mpss_"))
+    {
         let code: String = source.split_whitespace().collect();
         let starts = ["counter!(\"", "gauge!(\"", "histogram!(\"", "Key::from_parts(\""];
         for call in starts.into_iter().flat_map(|start| code.split(start).skip(1)) {

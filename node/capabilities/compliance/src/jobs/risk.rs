@@ -8,6 +8,7 @@ use std::time::Duration;
 use mpss_core::accounting::journal;
 use mpss_core::actors::worker::{Changes, RETRY};
 use mpss_core::context::Context;
+use mpss_core::jobs;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::command::{RaiseRiskCases, RecordBacktest};
 use mpss_domain::compliance::risk::detector::Detector;
@@ -15,7 +16,9 @@ use mpss_domain::compliance::risk::hit::Hit;
 use mpss_domain::compliance::risk::observe::observe;
 use mpss_domain::compliance::risk::policy::Thresholds;
 use mpss_domain::compliance::risk::{Backtest, BacktestResult, BacktestStatus};
+use mpss_domain::jobs::Job;
 use mpss_domain::{Command, LogTime, RecordPosition, State};
+use mpss_mutants::mutant;
 use mpss_runtime::BoxFuture;
 
 /// Number of journal records read at a time.
@@ -164,7 +167,7 @@ async fn run_backtests(context: Context) {
     loop {
         let next = context.replica.read(|state| running(state).cloned().map(Box::new));
         if let Some(backtest) = next {
-            Box::pin(run_backtest(&context, &backtest)).await;
+            jobs::attempt(&context, Job::Backtest(backtest.number), Box::pin(run_backtest(&context, &backtest))).await;
         } else {
             changes.next().await;
         }
@@ -173,6 +176,7 @@ async fn run_backtests(context: Context) {
 
 /// Runs a backtest until it is done or replaced.
 async fn run_backtest(context: &Context, backtest: &Backtest) {
+    mutant!(BacktestPanics, panic!("planted in the backtest"));
     let (number, period) = (backtest.number, backtest.from.start()..backtest.to.next().start());
     let mut scan = Scan::new(backtest.thresholds.clone(), period.start);
     let length_ms = period.end.min(context.replica.read(State::now)).ms_since(scan.start).max(1);

@@ -81,6 +81,7 @@ fn status(lang: Lang, backtest: &RiskBacktestResponse) -> Cell {
         BacktestStatus::Running => {
             Cell::badge(&format!("{} {}%", lang.t("进行中", "Running"), backtest.percent), Tone::Warn)
         }
+        BacktestStatus::Failed => Cell::badge(lang.t("因程序错误失败", "Failed because of a bug"), Tone::Bad),
         _ => Cell::badge(lang.t("已被新的回测中止", "Stopped by a later backtest"), Tone::Plain),
     }
 }

@@ -5,10 +5,12 @@
 use mpss_core::accounting::import::ImportError;
 use mpss_core::actors::worker::{Changes, RETRY};
 use mpss_core::context::Context;
+use mpss_core::jobs;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::Command;
 use mpss_domain::command::DecideBills;
 use mpss_domain::corporate::bills::{BillFile, OPEN_CREDITS_MAX};
+use mpss_domain::jobs::Job;
 use mpss_runtime::BoxFuture;
 
 use crate::api::phone_bills::contents;
@@ -22,10 +24,12 @@ async fn run(context: Context) {
     loop {
         // Waiting for half of the credits makes each command decide many bills.
         let next = context.replica.read(|state| {
-            state.next_bill_file().filter(|_| state.open_bill_credits() <= OPEN_CREDITS_MAX / 2).cloned()
+            let file = state.next_bill_file().filter(|file| !state.has_job_failed(Job::BillFile(file.number)));
+            file.filter(|_| state.open_bill_credits() <= OPEN_CREDITS_MAX / 2).cloned()
         });
         if let Some(file) = next
-            && let Err(error) = Box::pin(propose_next(&context, &file)).await
+            && let Err(error) =
+                jobs::attempt(&context, Job::BillFile(file.number), Box::pin(propose_next(&context, &file))).await
         {
             tracing::warn!(file = file.number, %error, "cannot decide the bills of a file; retrying");
             context.env.clock.sleep(RETRY).await;

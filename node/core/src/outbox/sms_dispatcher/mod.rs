@@ -27,6 +27,7 @@ use mpss_gateways::sms_link::segmentation::Alphabet;
 use mpss_gateways::smsc_client::{
     AckHandle, CancelResult, InboundEvent, SmscClient, SmscConnector, SmscEvent, SubmissionFormat,
 };
+use mpss_runtime::Supervised;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 
 use crate::actors::backoff::Backoff;
@@ -138,7 +139,7 @@ pub(crate) struct DispatcherState {
     /// Time after which a submission in doubt is recorded as unknown.
     give_up_ms: u64,
     format: SubmissionFormat,
-    _listening: [Task; 2],
+    _listening: [Supervised; 2],
 }
 
 impl Actor for SmsDispatcher {
@@ -245,7 +246,7 @@ async fn next_event(smsc: Arc<dyn SmscClient>) -> Option<(InboundEvent, Arc<dyn 
 }
 
 /// Spawns tasks that forward inbound traffic and connection status changes to the actor.
-fn listen(context: &Context, smsc: &Arc<dyn SmscClient>, myself: &ActorRef<DispatcherMessage>) -> [Task; 2] {
+fn listen(context: &Context, smsc: &Arc<dyn SmscClient>, myself: &ActorRef<DispatcherMessage>) -> [Supervised; 2] {
     let to = myself.clone();
     let events = stream::unfold(smsc.clone(), next_event);
     let mut events = events.ready_chunks(EVENTS_PER_MESSAGE_MAX).boxed();
@@ -265,8 +266,11 @@ fn listen(context: &Context, smsc: &Arc<dyn SmscClient>, myself: &ActorRef<Dispa
             }
         }
     };
-    let start = |name, work| Task::start(&context.env, name, work);
-    [start("smpp inbound", Box::pin(inbound)), start("smpp connection watcher", Box::pin(connection))]
+    let supervisor = &context.env.supervisor;
+    [
+        supervisor.helper("SMSC events", myself.get_cell(), inbound),
+        supervisor.helper("SMSC status", myself.get_cell(), connection),
+    ]
 }
 
 impl DispatcherState {

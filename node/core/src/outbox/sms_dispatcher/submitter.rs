@@ -7,12 +7,11 @@ use futures::{FutureExt, StreamExt, stream};
 use mpss_domain::{EffectId, Msisdn};
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::smsc_client::{SmscClient, Submission, SubmitResult};
-use mpss_runtime::Env;
+use mpss_runtime::{Env, Supervised};
 use ractor::ActorRef;
 use tokio::sync::mpsc;
 
 use super::{DispatcherMessage, EVENTS_PER_MESSAGE_MAX};
-use crate::actors::tasks::Task;
 
 /// The window at which throttling causes a pause instead of a smaller window.
 const WINDOW_MIN: usize = 16;
@@ -33,12 +32,13 @@ pub(super) struct Submitter {
     /// The window that throttling has left.
     limit: usize,
     accepted: u8,
-    _task: Task,
+    _task: Supervised,
 }
 
 impl Submitter {
     pub(super) fn start(env: &Env, smsc: Arc<dyn SmscClient>, dispatcher: ActorRef<DispatcherMessage>) -> Self {
         let (queue, mut queued) = mpsc::unbounded_channel::<(PartId, Submission)>();
+        let owner = dispatcher.get_cell();
         let work = stream::poll_fn(move |context| queued.poll_recv(context))
             .map(move |(part, submission)| submit(smsc.clone(), part, submission))
             .buffer_unordered(usize::MAX)
@@ -48,7 +48,7 @@ impl Submitter {
                 let _ = dispatcher.send_message(DispatcherMessage::Submitted(responses));
                 std::future::ready(())
             });
-        let task = Task::start(env, "SMS submissions", Box::pin(work));
+        let task = env.supervisor.helper("SMS submissions", owner, work);
         Self { queue, in_flight: 0, limit: usize::MAX, accepted: 0, _task: task }
     }
 

@@ -86,7 +86,7 @@ choices! {
     };
     /// Status of a backtest of risk rules.
     open BacktestStatus from domain::compliance::risk::BacktestStatus {
-        Running "running", Done "done", Replaced "replaced",
+        Running "running", Done "done", Replaced "replaced", Failed "failed",
     };
     /// Kind of terminal.
     closed TerminalKind from domain::compliance::tills::TerminalKind {

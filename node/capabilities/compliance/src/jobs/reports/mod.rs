@@ -12,11 +12,13 @@ use mpss_client::compliance::reports::RegulatorReportSummary;
 use mpss_core::accounting::import::not_stored;
 use mpss_core::actors::worker::Changes;
 use mpss_core::context::Context;
+use mpss_core::jobs;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::statistics::of_province;
 use mpss_core::statistics::query::{Dimension, Query};
 use mpss_domain::command::IssueRegulatorReport;
 use mpss_domain::compliance::reports::SignedReport;
+use mpss_domain::jobs::Job;
 use mpss_domain::{Command, Month, Refusal};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::certificate::{AccountingKey, Certificate};
@@ -38,10 +40,13 @@ pub(crate) fn signing_key(context: &Context) -> Result<AccountingKey, RequestErr
 async fn run(context: Context) {
     let mut changes = Changes::of(&context);
     loop {
-        let pending: Vec<(Month, u32)> = context.replica.read(|state| state.pending_reports().collect());
+        let pending: Vec<(Month, u32)> = context.replica.read(|state| {
+            state.pending_reports().filter(|(month, _)| !state.has_job_failed(Job::RegulatorReport(*month))).collect()
+        });
         let mut has_failed = false;
         for (month, edition) in pending {
-            if let Err(error) = Box::pin(issue(&context, month, edition)).await {
+            let issuing = Box::pin(issue(&context, month, edition));
+            if let Err(error) = jobs::attempt(&context, Job::RegulatorReport(month), issuing).await {
                 tracing::warn!(%month, edition, %error, "cannot issue the regulator's report; retrying");
                 has_failed = true;
             }

@@ -36,7 +36,7 @@ async fn case_is_raised_once_hidden_from_its_subject_and_leads_to_a_freeze_and_a
     let account = two_transfers_to(&api, 1).await;
     let actors = api.node.actors_with_jobs(COMPLIANCE.jobs).await;
     let id = api.node.until("the first case", |state| state.risk_cases().next().map(|case| case.id)).await;
-    actors.kill();
+    drop(actors);
     two_transfers_to(&api, 11).await;
     let _actors = api.node.actors_with_jobs(COMPLIANCE.jobs).await;
     api.node.until("the second case", |state| state.risk_cases().nth(1).map(|case| case.id)).await;
@@ -119,4 +119,26 @@ async fn backtest_shows_the_cases_of_other_thresholds_and_opens_none() {
     assert_eq!(result["cases"][0]["subject"]["numbers"], json!([local(1).masked()]));
     let state = api.node.context.replica.view();
     assert_eq!((state.risk_cases().count(), state.compliance_policy().risk.many_to_one.payers), (0, 20));
+}
+
+#[tokio::test(start_paused = true)]
+async fn backtest_that_keeps_panicking_is_marked_failed_and_not_resumed() {
+    mpss_mutants::Mutant::BacktestPanics.plant();
+    let api = TestApi::open().await;
+    let today = api.node.context.replica.read(State::open_day);
+    let thresholds = api.node.context.replica.read(|state| state.compliance_policy().risk_thresholds());
+    let start = mpss_domain::command::StartBacktest { thresholds, from: today, to: today };
+    api.node.propose(mpss_domain::Command::StartBacktest(Box::new(start))).await;
+    let job = || api.node.context.env.supervisor.tasks().into_iter().find(|task| task.name == "risk backtests");
+
+    let actors = api.node.actors_with_jobs(COMPLIANCE.jobs).await;
+    let is_running_after_three_failures = || job().is_some_and(|job| job.failures >= 3 && job.running == 1);
+    mpss_test_province::eventually("the job has failed three times", is_running_after_three_failures).await;
+    assert_eq!(read(&api, "/v1/risk-backtests/1").await["status"], "failed");
+    actors.stop().await;
+
+    let _next_leader = api.node.actors_with_jobs(COMPLIANCE.jobs).await;
+    mpss_test_province::eventually("the job runs", is_running_after_three_failures).await;
+    api.node.advance_time(1_000).await;
+    assert_eq!(job().unwrap().failures, 3);
 }

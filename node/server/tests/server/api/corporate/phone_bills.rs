@@ -79,7 +79,7 @@ async fn interrupted_job_resumes_and_credits_each_member_once() {
     let actors = api.node.actors_with_jobs(CORPORATE.jobs).await;
     let first_chunk = |state: &State| state.bill_file(1).map(|file| file.cursor as usize).filter(|cursor| *cursor > 0);
     assert_eq!(api.node.until("the first chunk", first_chunk).await, OPEN_CREDITS_MAX);
-    actors.kill();
+    drop(actors);
     let _actors = api.node.actors_with_jobs(CORPORATE.jobs).await;
 
     let file = finished(&api, 1).await;

@@ -44,7 +44,7 @@ async fn raise_case(site: &Site) -> String {
     Box::pin(send_two_transfers(site)).await;
     let actors = site.node.actors_with_jobs(mpss_compliance::COMPLIANCE.jobs).await;
     let id = site.node.until("a case", |state| state.risk_cases().next().map(|case| case.id)).await;
-    actors.kill();
+    drop(actors);
     id.to_string()
 }
 
