@@ -118,9 +118,14 @@ fn batch_prefix(bytes: &[u8]) -> Result<(Place, usize), CodecError> {
 
 /// Encrypts the result of [`join_batch`] with the active key.
 pub(crate) fn encrypt_batch(cipher: &DiskCipher, batch: Bytes) -> Bytes {
+    encrypt_batch_with(cipher, cipher.active_version(), batch)
+}
+
+/// Like [`encrypt_batch`], with the key of `version`.
+pub(crate) fn encrypt_batch_with(cipher: &DiskCipher, version: u16, batch: Bytes) -> Bytes {
     let (place, prefix_bytes) = batch_prefix(&batch).expect("a batch starts with its version and time");
     let mut bytes = Vec::from(batch);
-    cipher.encrypt(cipher.active_version(), place, prefix_bytes, &mut bytes);
+    cipher.encrypt(version, place, prefix_bytes, &mut bytes);
     bytes.into()
 }
 

@@ -1,14 +1,31 @@
 //! Fatal errors: a replica that must stop reports the reason once, and the process exits.
 
+use std::any::Any;
 use std::sync::Arc;
 
 use mpss_domain::alarms::AlarmCode;
+use mpss_domain::{Batch, State};
+use mpss_runtime::supervision::panic_message;
 use tokio::sync::watch;
 
 /// Part of the reason for stopping a replica whose state differs from the others'.
 pub(crate) const DIVERGED: &str = "diverged from";
 /// Part of the reason for stopping a replica in which `apply` has panicked.
-pub(crate) const BROKE_INVARIANT: &str = "broke an invariant";
+const BROKE_INVARIANT: &str = "broke an invariant";
+
+/// Describes the `panic` of `state` in log entry `index`, with the remedy.
+pub(crate) fn describe_panic(state: &State, index: u64, batch: &Batch, panic: &(dyn Any + Send)) -> String {
+    let (work, remedy) = match state.quarantine_for_panic(batch) {
+        Some(work) => (work.to_string(), format!("run `mpss quarantine --entry {index} --reason TEXT` on each")),
+        None => {
+            ("the day cut or a change of the policy".to_owned(), "only a corrected release can start them".to_owned())
+        }
+    };
+    format!(
+        "entry {index} {BROKE_INVARIANT} in {work}: {}. If all replicas stop at this entry, {remedy} (docs/how-to/restore.md#a-poisoned-entry)",
+        panic_message(panic)
+    )
+}
 
 /// Returns the alarm for the reason of a fatal error, if it has one of its own.
 #[must_use]

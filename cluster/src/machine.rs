@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 use crate::apply_observer::{AppliedEntry, ApplyObserver};
 use crate::codec;
-use crate::fatal::{BROKE_INVARIANT, DIVERGED, Fatal};
+use crate::fatal::{DIVERGED, Fatal, describe_panic};
 use crate::journal::feeder::{Feed, PendingFlush};
 use crate::raft_runtime::NodeScope;
 use crate::snapshot::file::{self, SnapshotFile};
@@ -155,12 +155,8 @@ impl Machine {
         }
         let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.shared.apply(index, &batch)));
         let applied = applied.map_err(|panic| {
-            let detail = panic
-                .downcast_ref::<String>()
-                .map(String::as_str)
-                .or_else(|| panic.downcast_ref::<&str>().copied())
-                .unwrap_or("panic");
-            io::Error::other(self.refuse(format!("entry {index} {BROKE_INVARIANT}: {detail}")))
+            let reason = describe_panic(&self.shared.state.read(), index, &batch, &*panic);
+            io::Error::other(self.refuse(reason))
         })?;
         if let Some(diverged) = applied.diverged {
             let detail = format!(

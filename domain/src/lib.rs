@@ -39,6 +39,7 @@ pub mod orders;
 pub mod partners;
 pub mod policy;
 pub mod products;
+pub mod quarantine;
 pub mod quotas;
 pub mod rails;
 pub mod restore;

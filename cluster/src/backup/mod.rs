@@ -15,6 +15,7 @@ mod journal_sum;
 pub(crate) mod manifest;
 pub(crate) mod position;
 pub(crate) mod progress;
+mod quarantine;
 pub(crate) mod replay;
 mod restore;
 pub(crate) mod scrub;
@@ -33,6 +34,7 @@ pub use files::IDENTITY;
 pub use inspection::Tolerance;
 pub use position::{BackupPosition, LogEnd, OnProgress, Point};
 pub use progress::BackupStatus;
+pub use quarantine::QuarantineReport;
 pub use restore::{RestoreReport, SKIPPED_ENTRIES};
 pub use writer::BackupOptions;
 
@@ -85,4 +87,17 @@ pub fn restore<'a>(
     on_progress: &'a mut OnProgress<'_>,
 ) -> BoxFuture<'a, Result<RestoreReport, BackupError>> {
     Box::pin(restore::restore(from, to, tolerance, options, env, on_progress))
+}
+
+/// Rewrites log entry `index` in the data directory of a stopped replica so that it skips the work that panics.
+///
+/// # Errors
+/// [`BackupError`] if the directory is unreadable, lacks the entry, applies it cleanly, or panics in work that cannot be
+/// skipped. The log is then unchanged.
+pub fn quarantine<'a>(
+    dir: &'a Arc<dyn Disk>,
+    index: u64,
+    on_progress: &'a mut OnProgress<'_>,
+) -> BoxFuture<'a, Result<QuarantineReport, BackupError>> {
+    Box::pin(quarantine::quarantine(dir, index, on_progress))
 }

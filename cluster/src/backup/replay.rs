@@ -10,6 +10,7 @@ use rangemap::RangeSet;
 use super::error::BackupError;
 use super::position::{BackupPosition, LogEnd, OnProgress, Point};
 use super::source::{Entries, Source};
+use crate::fatal::describe_panic;
 use crate::journal::files::{RecordFiles, RecordWriter};
 use crate::journal::frame::{Extent, Frame, FrameEncoder};
 use crate::snapshot::file::{self, SnapshotFile};
@@ -84,7 +85,8 @@ impl Replay {
                 return Err(BackupError::Incompatible(reason));
             }
             let applied = std::panic::catch_unwind(AssertUnwindSafe(|| self.state.apply(index, &batch)));
-            let applied = applied.map_err(|_| corrupt_state(format!("entry {index} breaks an invariant")))?;
+            let applied = applied
+                .map_err(|panic| BackupError::Incompatible(describe_panic(&self.state, index, &batch, &*panic)))?;
             if applied.diverged.is_some() {
                 return Err(corrupt_state(format!("the state differs from the group's at entry {index}")));
             }

@@ -46,6 +46,7 @@ pub(crate) fn top_up_cash(
     &TopUpCash { account: id, amount }: &TopUpCash,
 ) -> Result<Outcome, Refusal> {
     amount.check_request()?;
+    mpss_mutants::mutant!(TopUpPanics if amount == Money::fen(666), panic!("planted in a top-up"));
     let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
     account.check_active()?;
     if account.kind != AccountKind::StoredValue {

@@ -137,6 +137,7 @@ pub(crate) fn unfreeze_due(state: &mut State, timer: Timer, id: AccountId) {
     state.timers.remove(&timer);
     mutant!(UnfreezeSkipped, return);
     reactivate(state, id);
+    mutant!(UnfreezePanics, panic!("planted in the end of a freeze"));
 }
 
 /// Reactivates a frozen account and notifies the subscriber, unless a loss report keeps it frozen.

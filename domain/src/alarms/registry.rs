@@ -129,6 +129,7 @@ alarms! {
     TransferUnanswered "transfer_unanswered" Major 10 any "跨省转账长期未应答" "Transfer unanswered";
     TaskFailed "task_failed" Major 0 any "后台任务异常退出" "Task failed";
     JobFailed "job_failed" Major 10 any "后台作业多次失败，已停止" "Job given up";
+    Quarantine "quarantine" Major 10 any "有指令或定时任务被隔离" "Command or timer quarantined";
 }
 
 impl AlarmCode {

@@ -1039,6 +1039,11 @@ refusals! {
     /// The transfer is final, or the payee's province still has time to respond.
     TransferNotOverdue = 14905 "transfer_not_overdue" never "仅可人工处理对方省满7天仍未应答的转账"
         "Only a transfer that the payee's province has not answered for seven days can be resolved.";
+    /// An operator has quarantined the command, because it had stopped the province.
+    Quarantined = 14906 "quarantined" retry "该业务暂时无法办理，请稍后再试"
+        "A fault prevents this request until the platform is upgraded. Nothing has changed.";
+    /// No command, timer or other work is quarantined.
+    NothingQuarantined = 14907 "nothing_quarantined" never "没有被隔离的指令或定时任务" "Nothing is quarantined.";
 }
 
 impl Refusal {
@@ -1051,6 +1056,7 @@ impl Refusal {
             Self::PasswordChanged
                 | Self::NotHome
                 | Self::UpgradeInProgress
+                | Self::Quarantined
                 | Self::SpBusy
                 | Self::ProvinceBusy
                 | Self::QuotaExceeded(_)

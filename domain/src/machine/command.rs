@@ -128,6 +128,8 @@ pub use crate::policy::{ApplyPolicy, CancelPolicyChange};
 pub use crate::products::product_review::{
     DeleteProduct, PublishProduct, ReviewProduct, UploadProduct, UploadTarget, WithdrawProduct,
 };
+pub use crate::quarantine::Quarantine;
+pub use crate::quarantine::rules::ReleaseQuarantine;
 pub use crate::quotas::uploads::ReserveUpload;
 pub use crate::rails::bank_top_up::TopUpByBank;
 pub use crate::rails::binding::{BindCard, ConfirmBinding, PushTopUp, UnbindCard};
@@ -457,6 +459,8 @@ commands! {
     staff ResolveTransfer(ResolveTransfer) => accounts::resolve_transfer::resolve_transfer;
     staff CorrectPosition(CorrectPosition) => accounting::days::correction::correct_position;
     plain RecordJobFailure(Job) => crate::jobs::failures::record_failure;
+    plain Quarantine(Box<Quarantine>) => crate::quarantine::rules::quarantine;
+    staff ReleaseQuarantine(ReleaseQuarantine) => crate::quarantine::rules::release;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -22,6 +22,7 @@ use crate::accounting::days::cut;
 use crate::accounting::events;
 use crate::accounting::notes::CommandNotes;
 use crate::audit::signatures;
+use crate::base::digest::ContentDigest;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::base::version::StateVersion;
@@ -29,6 +30,7 @@ use crate::cold::{evict, residency};
 use crate::machine::batch::{Batch, CommandEnvelope, Origin};
 use crate::machine::command::{Command, RefundOrder, RevealCards, ReverseOrder};
 use crate::policy::activate;
+use crate::quarantine::{Quarantine, Step, Work};
 use crate::quotas::{Owner, Quota};
 use crate::restore::fence;
 use crate::staff::approval;
@@ -49,7 +51,11 @@ impl State {
     /// - If the batch raises the state version above [`StateVersion::NEWEST`]; check [`Batch::raises_to`] first.
     pub fn apply(&mut self, index: u64, batch: &Batch) -> ApplyResult {
         assert!(index > self.index, "log entry {index} comes after {}", self.index);
-        assert!(batch.commands.len() <= BATCH_COMMANDS_MAX, "a log entry holds {} commands", batch.commands.len());
+        self.entry.step = Step::Opening;
+        // Quarantines are added to an entry that may be full.
+        let proposed =
+            batch.commands.iter().skip_while(|first| matches!(first.command, Command::Quarantine(_))).count();
+        assert!(proposed <= BATCH_COMMANDS_MAX, "a log entry holds {proposed} commands");
         if let Some(to) = batch.raises_to() {
             assert!(to <= StateVersion::NEWEST, "log entry {index} requires state version {to}");
         }
@@ -79,6 +85,7 @@ impl State {
         };
         self.entry.journal.reserve(batch.commands.iter().map(records).sum());
         for (offset, command) in batch.commands.iter().enumerate() {
+            self.entry.step = Step::Command(offset);
             if offset.is_multiple_of(prefetch::COMMANDS) {
                 prefetch::rows_of(self, &batch.commands[offset..batch.commands.len().min(offset + prefetch::COMMANDS)]);
             }
@@ -94,13 +101,39 @@ impl State {
             self.entry.digest.end_command();
             replies.push(reply);
         }
-        evict::end_entry(
-            self,
-            batch.commands.len(),
-            batch.commands.iter().any(|command| matches!(command.command, Command::Tick)),
-        );
+        self.entry.step = Step::Eviction;
+        if !self.quarantine.has(&Work::Eviction) {
+            let ticks = batch.commands.iter().any(|command| matches!(command.command, Command::Tick));
+            evict::end_entry(self, batch.commands.len(), ticks);
+        }
         finish_entry(self, replies)
     }
+
+    /// After [`Self::apply`] has panicked on `batch`, returns the command that skips the work in which it did. Returns
+    /// `None` for the day cut and scheduled changes of the policy, which cannot be skipped.
+    #[must_use]
+    pub fn quarantine_for_panic(&self, batch: &Batch) -> Option<Quarantine> {
+        Some(Quarantine(match self.entry.step {
+            Step::Opening => return None,
+            Step::Command(offset) => {
+                let command = &batch.commands.get(offset)?.command;
+                Work::Command(command.name().to_owned(), digest_of(command))
+            }
+            Step::Timer(timer) => Work::Timer(timer),
+            Step::Pruning => Work::Pruning,
+            Step::Eviction => Work::Eviction,
+        }))
+    }
+}
+
+fn digest_of(command: &Command) -> u128 {
+    let mut digest = ContentDigest::default();
+    match command {
+        // Otherwise each retry with another reason would stop the province again.
+        Command::DecideApproval(decision) => digest.feed(&(decision.approval, decision.approved)),
+        _ => digest.feed(command),
+    }
+    digest.finish()
 }
 
 /// Executes `command`, or replays the stored reply if its request id is known.
@@ -190,6 +223,9 @@ fn execute(state: &mut State, CommandEnvelope { origin, command, .. }: &CommandE
     // This refusal is transient, so the caller may retry.
     if command.since() > state.version || state.entry.is_full() {
         return Outcome::Refused(Refusal::UpgradeInProgress);
+    }
+    if state.quarantine.has_command(command.name(), || digest_of(command)) {
+        return Outcome::Refused(Refusal::Quarantined);
     }
     let run = |state: &mut State| command.decide(state).unwrap_or_else(Outcome::Refused);
     match origin {

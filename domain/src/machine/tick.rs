@@ -1,12 +1,15 @@
 //! The tick command: fires due timers, so that no order stays open indefinitely (source §5.3).
 
+use crate::accounting::balancing::suspense;
 use crate::accounting::days::cut;
 use crate::base::time::LogTime;
 use crate::cold::evict;
 use crate::machine::hooks::fire;
 use crate::machine::prune;
+use crate::quarantine::{Step, Work};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::state::timer::Timer;
 
 /// Maximum number of timers fired per tick; the rest wait for the next tick.
 const TIMERS_PER_TICK_MAX: usize = 1_024;
@@ -15,8 +18,8 @@ impl State {
     /// Returns the earliest log time at which a [`crate::Command::Tick`] has work.
     #[must_use]
     pub fn next_timer(&self) -> Option<LogTime> {
-        let first = self.timers.first().map(|(timer, ())| timer.due);
-        [first, prune::prune_due(self)].into_iter().flatten().min()
+        let pruning = if self.quarantine.has(&Work::Pruning) { None } else { prune::prune_due(self) };
+        [first_timer(self).map(|timer| timer.due), pruning].into_iter().flatten().min()
     }
 
     /// Returns the earliest log time at which an idle province needs a log entry: for a timer, the day cut, closing a
@@ -26,7 +29,7 @@ impl State {
         [
             self.next_timer(),
             cut::next_due(self),
-            evict::next_due(self),
+            if self.quarantine.has(&Work::Eviction) { None } else { evict::next_due(self) },
             self.restore.unfenced,
             self.policy_rows.next_due(),
         ]
@@ -36,15 +39,27 @@ impl State {
     }
 }
 
+/// Returns the earliest timer that is not parked.
+fn first_timer(state: &State) -> Option<Timer> {
+    state.timers.iter().map(|(timer, ())| *timer).find(|timer| !state.quarantine.has_timer(*timer))
+}
+
 /// Fires due timers, oldest first, and prunes expired rows.
 pub(crate) fn tick(state: &mut State) -> Outcome {
     for _ in 0..TIMERS_PER_TICK_MAX {
-        let Some((&timer, ())) = state.timers.first().filter(|(timer, ())| timer.due <= state.now) else { break };
+        let Some(timer) = first_timer(state).filter(|timer| timer.due <= state.now) else { break };
         if !state.entry.has_capacity() {
             break;
         }
+        state.entry.step = Step::Timer(timer);
         fire(state, timer);
+        // Checked here, so that a broken invariant names its timer.
+        state.books.check();
+        suspense::check(state);
     }
-    prune::prune(state);
+    state.entry.step = Step::Pruning;
+    if !state.quarantine.has(&Work::Pruning) {
+        prune::prune(state);
+    }
     Outcome::Done
 }

@@ -5,6 +5,7 @@ use crate::accounting::notes::CommandNotes;
 use crate::base::digest::EntryDigest;
 use crate::base::ids::{ApprovalId, CorporateId, ProvinceId, RecordPosition, StaffName, WorkOrderId};
 use crate::base::time::LogTime;
+use crate::quarantine::Step;
 use crate::staff::{Actor, Delegate};
 use crate::state::journal::{JournalBody, JournalRecord, ManualChange};
 use crate::state::outcome::Divergence;
@@ -26,6 +27,8 @@ pub(crate) struct Entry {
     pub(crate) at: LogTime,
     pub(crate) journal: Vec<JournalRecord>,
     pub(crate) effects_added: bool,
+    /// The part of the entry that is being applied, which names the cause of a panic.
+    pub(crate) step: Step,
     pub(crate) digest: EntryDigest,
     pub(crate) diverged: Option<Divergence>,
     /// Accounting context of the command being applied.

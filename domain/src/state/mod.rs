@@ -54,6 +54,7 @@ use crate::partners::Partner;
 use crate::partners::queue::PartnerQueue;
 use crate::policy::PolicyRows;
 use crate::products::{Product, ProductRows, ProductStatus, Terms};
+use crate::quarantine::QuarantineRows;
 use crate::quotas::QuotaRows;
 use crate::rails::RailRows;
 use crate::restore::RestoreRows;
@@ -139,6 +140,7 @@ pub struct State {
     pub(crate) compliance: ComplianceRows,
     pub(crate) policy_rows: Arc<PolicyRows>,
     pub(crate) failed_jobs: Arc<FailedJobs>,
+    pub(crate) quarantine: Arc<QuarantineRows>,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -207,6 +209,7 @@ impl State {
             compliance: ComplianceRows::default(),
             policy_rows: Arc::default(),
             failed_jobs: Arc::default(),
+            quarantine: Arc::default(),
             entry: Entry::default(),
         }
     }

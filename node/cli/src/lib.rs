@@ -43,6 +43,7 @@ mod numbers;
 mod policy;
 mod printer;
 mod product;
+mod quarantine;
 mod read_file;
 pub mod ready_file;
 mod recon;
@@ -67,9 +68,9 @@ pub mod verify_close;
 
 pub use arguments::{
     AlarmSubcommand, Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments,
-    CrlSubcommand, EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, ReadFileArguments,
-    ReconArguments, RestoreArguments, RootArguments, ServeArguments, StatusArguments, Subcommand, VerifyArguments,
-    VerifyCloseArguments, VerifyDirectoriesArguments,
+    CrlSubcommand, EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, QuarantineArguments,
+    ReadFileArguments, ReconArguments, RestoreArguments, RootArguments, ServeArguments, StatusArguments, Subcommand,
+    VerifyArguments, VerifyCloseArguments, VerifyDirectoriesArguments,
 };
 pub use audit::verify::verify as verify_audit_export;
 pub use backup::start_backup;
@@ -134,6 +135,7 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Verify(arguments) => verify::run(&arguments, &mut printer),
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::restore_replica(&arguments, &mut printer),
+        Subcommand::Quarantine(arguments) => quarantine::run(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
         Subcommand::Recon(arguments) => recon::run(&arguments, &mut printer),
         Subcommand::Risk(command) => risk::run(&command, &mut printer),

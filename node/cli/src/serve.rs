@@ -2,7 +2,6 @@
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
-use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_client::Client;
@@ -126,7 +125,7 @@ async fn serve(
         let wrong_secret = wrong_secret.clone();
         async move { drop(wrong_secret.send(watching.await)) }
     });
-    let _audits = worker("start record", node.context(), |context| audit_event(context, "start"));
+    let _audits = worker("start record", node.context(), audit_start);
     extension.on_start(node.context())?;
     if let Some(path) = &arguments.ready_file {
         let mut ready = json!({
@@ -166,10 +165,39 @@ async fn serve(
     }
 }
 
+/// Audits the start, and the operator's notes on quarantines since the last one.
+async fn audit_start(context: Context) {
+    audit_event(context.clone(), "start").await;
+    let path = super::quarantine::notes_file(&context.settings);
+    let Ok(notes) = tokio::fs::read_to_string(&path).await else { return };
+    for note in notes.lines() {
+        let event = AuditEvent { reason: note.to_owned(), ..node_event(&context, "quarantine") };
+        write_event(&context, event).await;
+    }
+    if let Err(error) = tokio::fs::remove_file(&path).await {
+        tracing::warn!(%error, file = %path.display(), "the next start will audit these quarantines again");
+    }
+}
+
+fn node_event(context: &Context, event: &str) -> AuditEvent {
+    AuditEvent {
+        action: format!("{NODE_EVENT}{event}"),
+        actor: format!("node:{}", context.number),
+        ..AuditEvent::default()
+    }
+}
+
+/// Retries until the audit log has `event`.
+async fn write_event(context: &Context, event: AuditEvent) {
+    let staff = StaffAuth::new(context.clone());
+    while staff.audit_before(event.clone()).await.is_err() {
+        tokio::time::sleep(AUDIT_RETRY_INTERVAL).await;
+    }
+}
+
 /// Writes the audit record of a start or stop, with the binary's version and commit, and the settings that are part
 /// of the topology. Retries until it succeeds.
 async fn audit_event(context: Context, event: &str) {
-    let (action, actor) = (format!("{NODE_EVENT}{event}"), format!("node:{}", context.number));
     let about = vec![
         format!("mpss:{}", env!("CARGO_PKG_VERSION")),
         format!("commit:{}", mpss_server::build::commit()),
@@ -177,10 +205,7 @@ async fn audit_event(context: Context, event: &str) {
         format!("site:{}", context.settings.node.site),
         format!("provinces:{}", context.settings.provinces.keys().cloned().collect::<Vec<_>>().join(",")),
     ];
-    let (note, staff) = (AuditEvent { action, actor, about, ..AuditEvent::default() }, StaffAuth::new(context));
-    while staff.audit_before(note.clone()).await.is_err() {
-        tokio::time::sleep(AUDIT_RETRY_INTERVAL).await;
-    }
+    write_event(&context, AuditEvent { about, ..node_event(&context, event) }).await;
 }
 
 /// Raises the soft limit of open files, often 1024, to the hard limit.

@@ -215,6 +215,7 @@ async fn admit_replay(context: &Context, home: ProvinceId, replay: CountReplay) 
         Ok(Err(
             Refusal::PasswordLocked(_)
             | Refusal::UpgradeInProgress
+            | Refusal::Quarantined
             | Refusal::ProvinceDisconnected
             | Refusal::ProvinceBusy,
         ))

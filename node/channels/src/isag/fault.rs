@@ -189,7 +189,7 @@ impl From<Refusal> for Fault {
             R::AccountFrozen | R::SpSuspended | R::LineNotInService => Code::Suspended.with([refusal.code()]),
             R::ConfirmationRefused | R::ConfirmationExpired => Code::NotCharged.with([]),
             R::DeclinedByProvider | R::CardUnusable | R::Unresolved | R::AlreadyReversed => Code::NotCharged.with([]),
-            R::RailUnavailable | R::RailBusy | R::ProvinceBusy | R::UpgradeInProgress | R::NotHome => {
+            R::RailUnavailable | R::RailBusy | R::ProvinceBusy | R::UpgradeInProgress | R::Quarantined | R::NotHome => {
                 Code::NoResources.with([])
             }
             other => Code::Policy.with([other.code()]),

@@ -112,3 +112,26 @@ pub struct VerifyDirectoriesArguments {
     #[command(flatten)]
     pub node: super::operation::NodeArguments,
 }
+
+/// Arguments of `mpss quarantine`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  mpss quarantine --entry 81234 --reason 'incident 2027-014'")]
+pub struct QuarantineArguments {
+    /// The log entry that the node's fatal error names
+    #[arg(long, value_name = "N")]
+    pub entry: u64,
+
+    /// The reason, for the audit log
+    #[arg(long, value_name = "TEXT")]
+    pub reason: String,
+
+    /// Configuration of the stopped node
+    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    pub config: PathBuf,
+
+    /// Print the result as one JSON object
+    #[arg(long)]
+    pub json: bool,
+}

@@ -21,7 +21,10 @@ pub(super) mod staff;
 pub(super) mod storage;
 mod verify_close;
 
-pub use backup::{BackupSubcommand, PointArguments, RestoreArguments, VerifyArguments, VerifyDirectoriesArguments};
+pub use backup::{
+    BackupSubcommand, PointArguments, QuarantineArguments, RestoreArguments, VerifyArguments,
+    VerifyDirectoriesArguments,
+};
 pub use ca::{
     CaSubcommand, CheckSubcommand, ClientArguments, CrlSubcommand, JoinGroupArguments, JoinSubcommand, KeysSubcommand,
     RootArguments,
@@ -126,6 +129,11 @@ pub enum Subcommand {
     /// directory of one initial member of a new group. It prints the command for the other members. The members may
     /// have new numbers and addresses.
     Restore(RestoreArguments),
+    /// Get a stopped replica past a log entry that stops all replicas
+    ///
+    /// Makes the entry skip the command or timer that panics, and loses nothing that was acknowledged. Run it on each
+    /// replica. It refuses an entry that applies cleanly.
+    Quarantine(QuarantineArguments),
     /// Compare a province's clearing accounts with those of the other provinces
     ///
     /// Lists each order, transfer and award that two provinces have booked differently, for example after a restore.

@@ -238,7 +238,9 @@ async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &st
 
 const fn is_transient(error: &ImportError) -> bool {
     match error {
-        ImportError::Request(RequestError::Refused { refusal, .. }) => matches!(refusal, Refusal::UpgradeInProgress),
+        ImportError::Request(RequestError::Refused { refusal, .. }) => {
+            matches!(refusal, Refusal::UpgradeInProgress | Refusal::Quarantined)
+        }
         ImportError::At(..) | ImportError::Request(RequestError::Malformed { .. }) => false,
         ImportError::Request(_) => true,
     }

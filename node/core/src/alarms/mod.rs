@@ -133,6 +133,7 @@ pub fn of_state(context: &Context) -> Vec<Alarm> {
         state.nation_alarms(now),
         state.quota_alarms(now),
         state.job_alarms(),
+        state.quarantine_alarms(),
     ]
     .concat()
 }

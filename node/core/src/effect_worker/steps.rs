@@ -431,7 +431,10 @@ impl Step<'_> {
 
 /// Returns `true` if the payee's province has stored no decision, so that a duplicate may have credited, or still may.
 const fn leaves_credit_open(refusal: Refusal) -> bool {
-    matches!(refusal, Refusal::RequestTooOld | Refusal::UpgradeInProgress | Refusal::QuotaExceeded(_))
+    matches!(
+        refusal,
+        Refusal::RequestTooOld | Refusal::UpgradeInProgress | Refusal::Quarantined | Refusal::QuotaExceeded(_)
+    )
 }
 
 /// Returns the result if it is final: success or a permanent refusal.

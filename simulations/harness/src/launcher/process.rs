@@ -12,6 +12,8 @@ use super::{poll, reaper};
 
 /// Environment variable from which a build with the `mutants` feature reads the offset of business time, in ms.
 pub const CLOCK_OFFSET_VARIABLE: &str = "MPSS_TEST_CLOCK_OFFSET_MS";
+/// Environment variable with the name of a mutant that the development binary plants, such as `unfreeze-panics`.
+pub const MUTANT_VARIABLE: &str = "MPSS_TEST_MUTANT";
 /// Number of log lines in a failure message.
 const LOG_LINES_SHOWN: usize = 40;
 
@@ -46,6 +48,13 @@ impl Process {
     #[must_use]
     pub fn with_clock_offset(mut self, offset_ms: i64) -> Self {
         self.environment.extend((offset_ms != 0).then(|| (CLOCK_OFFSET_VARIABLE.into(), offset_ms.to_string())));
+        self
+    }
+
+    /// Makes the development binary plant the mutant with this name.
+    #[must_use]
+    pub fn with_mutant(mut self, name: &str) -> Self {
+        self.environment.push((MUTANT_VARIABLE.into(), name.into()));
         self
     }
 

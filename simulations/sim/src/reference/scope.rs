@@ -219,6 +219,8 @@ impl Reference {
             | Command::RepairClearing(_)
             | Command::CorrectPosition(_)
             | Command::RecordJobFailure(_)
+            | Command::Quarantine(_)
+            | Command::ReleaseQuarantine(_)
             | Command::ResolveTransfer(_)
             | Command::AcknowledgeAlarm(_)
             | Command::OpenWorkOrder(_)

@@ -5,6 +5,8 @@ use std::process::ExitCode;
 use clap::FromArgMatches;
 use mpss_cli as server;
 use mpss_cli::Printer;
+use mpss_harness::launcher::process::MUTANT_VARIABLE;
+use mpss_mutants::Mutant;
 
 use super::arguments::{self, Arguments, Subcommand};
 use super::{serve, simulate};
@@ -17,6 +19,9 @@ pub fn run() -> ExitCode {
         Ok(arguments) => arguments,
         Err(error) => return server::exit_for_usage(&error),
     };
+    if let Some(mutant) = std::env::var(MUTANT_VARIABLE).ok().and_then(|name| Mutant::from_name(&name)) {
+        mutant.plant_in_process();
+    }
     let mut printer = Printer::stdout();
     let done = match arguments.subcommand {
         Subcommand::Demo(arguments) => crate::demo::run(&arguments, &mut printer),

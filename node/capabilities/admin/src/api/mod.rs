@@ -13,6 +13,7 @@ pub(crate) fn routes() -> Vec<Route> {
         node::service_levels::routes,
         node::alarms::routes,
         node::provinces::routes,
+        node::recovery::routes,
         staff::routes,
         node::health::routes,
         node::status_page::routes,

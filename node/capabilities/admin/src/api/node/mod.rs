@@ -9,6 +9,7 @@ pub(crate) mod alarms;
 pub(crate) mod cluster;
 pub(crate) mod health;
 pub(crate) mod provinces;
+pub(crate) mod recovery;
 pub(crate) mod replicas;
 pub(crate) mod service_levels;
 pub(crate) mod status_page;

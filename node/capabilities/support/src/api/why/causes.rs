@@ -170,6 +170,7 @@ refusal_causes! {
     // The platform
     "already_reversed" TRY_LATER "支付还未完成就被撤销" "the payment was cancelled before it completed";
     "unresolved" TRY_LATER "扣款结果没有及时返回" "the result of the debit did not arrive in time";
+    "quarantined" TRY_LATER "系统故障，该业务暂时无法办理" "a fault {was} preventing this request";
     "upgrade_in_progress" TRY_LATER "系统正在升级" "the system {was} being upgraded";
     "province_disconnected" PROVINCE_DOWN "{serving}与{home}之间的业务已暂停" "business between {serving} and {home} {was} suspended";
     "exposure_limit_exceeded" PROVINCE_DOWN "{home}对{serving}的未结算款项已达限额" "the unsettled debt of {home} to {serving} {was} at its limit";
