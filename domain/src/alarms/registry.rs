@@ -130,6 +130,7 @@ alarms! {
     TaskFailed "task_failed" Major 0 any "后台任务异常退出" "Task failed";
     JobFailed "job_failed" Major 10 any "后台作业多次失败，已停止" "Job given up";
     Quarantine "quarantine" Major 10 any "有指令或定时任务被隔离" "Command or timer quarantined";
+    DayUncertified "day_uncertified" Major 300 any "日终轧账逾期未完成" "Day not certified";
 }
 
 impl AlarmCode {

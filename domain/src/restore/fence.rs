@@ -6,7 +6,7 @@
 use mpss_mutants::mutant;
 
 use crate::accounting::cdrs::{CloseReason, files};
-use crate::base::time::LogTime;
+use crate::base::time::{BusinessDay, LogTime};
 use crate::nation::feed;
 use crate::restore::{PayoutHold, SkippedNumbers, single_use};
 use crate::state::State;
@@ -109,6 +109,12 @@ impl State {
     #[must_use]
     pub fn precedes_restore(&self, time: LogTime) -> bool {
         time < self.restore.started_at
+    }
+
+    /// Returns `true` if a lost group may have closed `day`.
+    #[must_use]
+    pub fn has_ended_before_restore(&self, day: BusinessDay) -> bool {
+        self.precedes_restore(day.next().start())
     }
 }
 

@@ -267,8 +267,10 @@ fn evaluate(number: u8, compared: impl IntoIterator<Item = Comparison>) -> Check
 /// count, because another province could then stop the close by its silence.
 fn overdue(state: &State, row: &Day) -> Check {
     let end = row.cut.day.next().start();
+    let due = state.timers.iter().take_while(|(timer, ())| timer.due < end);
+    // A parked timer has its own alarm, and must not stop all settlements.
     let holds =
-        state.timers.iter().take_while(|(timer, ())| timer.due < end).filter_map(|(timer, ())| match timer.kind {
+        due.filter(|(timer, ())| !state.quarantine.has_timer(**timer)).filter_map(|(timer, ())| match timer.kind {
             TimerKind::HoldTimeout(id) => Some(id.to_string()),
             TimerKind::ReservationExpiry(id) | TimerKind::PaymentTimeout(id) => Some(id.to_string()),
             _ => None,

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::clearing::{PairDay, provinces};
-use crate::accounting::days::{Day, DayReport, DayStatus, Netting, Position, month_end};
+use crate::accounting::days::{Day, DayReport, DayStatus, Netting, Position, correction, month_end};
 use crate::accounting::posting;
 use crate::accounting::settlement::{automatic, settle};
 use crate::base::ids::ProvinceId;
@@ -86,11 +86,32 @@ fn in_turn(state: &State, day: BusinessDay, before: DayStatus) -> Result<Option<
     if row.status == before && is_first { Ok(Some(row)) } else { Err(Refusal::DayOutOfOrder) }
 }
 
+/// Returns `true` if this province was restored, and has not posted the whole lost period with `peer` since.
+pub(super) fn may_lack_entries_with(state: &State, peer: ProvinceId) -> bool {
+    let posted = state.accounting.days.posted_upto.get(&peer);
+    state.has_ended_before_restore(posted.copied().unwrap_or_default())
+}
+
+fn unposted_days(state: &State, peer: ProvinceId, upto: BusinessDay) -> impl Iterator<Item = (BusinessDay, &PairDay)> {
+    state.pair_days().filter(move |(of, day, _)| *of == peer && *day <= upto).map(|(_, day, sums)| (day, sums))
+}
+
+/// Returns the totals with `peer` that are not posted, up to the day `upto`.
+fn unposted(state: &State, peer: ProvinceId, upto: BusinessDay) -> PairDay {
+    let mut total = PairDay::default();
+    unposted_days(state, peer, upto).for_each(|(_, sums)| total.add(sums));
+    total
+}
+
 /// Clears the day's amounts from `due_to` and `due_from`, and settles the net with each province.
+///
+/// After a restore, the nettings up to the first that covers the whole lost period are accepted even if they differ:
+/// other provinces may have posted them. The gap goes to suspense, and is not paid out until finance resolves it.
 ///
 /// # Errors
 /// In this order: [`Refusal::DayOpen`]; [`Refusal::DayOutOfOrder`] unless the day is checked and all earlier days are
-/// netted; [`Refusal::PositionsDiffer`] if a net differs from our clearing entries by more than the late ones.
+/// netted; [`Refusal::PositionsDiffer`] if a net differs from our clearing entries by more than the late ones,
+/// unless a restore may have lost entries with that province.
 pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Result<Outcome, Refusal> {
     if in_turn(state, command.day, DayStatus::Checked)?.is_none() {
         return Ok(Outcome::Done);
@@ -98,30 +119,29 @@ pub(crate) fn post_positions(state: &mut State, command: &PostPositions) -> Resu
     let here = state.province;
     let mut pairs = Vec::new();
     for peer in command.peers.iter().copied().filter(|peer| *peer != here).collect::<std::collections::BTreeSet<_>>() {
-        let mut ours = PairDay::default();
-        let days: Vec<_> = state
-            .pair_days()
-            .filter(|(of, day, _)| *of == peer && *day <= command.day)
-            .inspect(|(.., sums)| ours.add(sums))
-            .map(|(_, day, _)| day)
-            .collect();
+        let ours = unposted(state, peer, command.day);
         let theirs = command.positions.iter().filter_map(|pair| pair.seen_by(here)).filter(|(of, ..)| *of == peer);
         let (owes, is_owed) =
             theirs.fold((Money::ZERO, Money::ZERO), |sum, (_, owes, is_owed)| (sum.0 + owes, sum.1 + is_owed));
-        // After a restore, repairs are still bringing the entries up to the netting.
-        let awaits_repairs = !ours.by_sums && state.precedes_restore(command.day.next().start());
         let debt = owes - is_owed;
         let excess = debt - (ours.due_to - ours.due_from);
-        if !(-ours.late_debts..=ours.late_claims).contains(&excess) || awaits_repairs && excess != Money::ZERO {
+        let gap = if may_lack_entries_with(state, peer) { excess } else { Money::ZERO };
+        if !(-ours.late_debts..=ours.late_claims).contains(&(excess - gap)) {
             return Err(Refusal::PositionsDiffer);
         }
-        // Only the net is agreed. The gross amounts may be the peer's, and false ones must not enter the ledger.
-        let is_owed = is_owed.clamp(ours.due_from - ours.late_claims, ours.due_from + ours.late_debts);
-        pairs.push((peer, days, (debt + is_owed, is_owed), ours));
+        pairs.push((peer, debt, is_owed, gap));
     }
     // No refusal is possible after this point.
     let reason = PostingReason::Positions(command.day);
-    for (peer, days, (owes, is_owed), ours) in pairs {
+    for (peer, debt, is_owed, gap) in pairs {
+        if gap != Money::ZERO {
+            correction::add_through_suspense(state, peer, command.day, gap.max(Money::ZERO), (-gap).max(Money::ZERO));
+        }
+        let ours = unposted(state, peer, command.day);
+        let days: Vec<_> = unposted_days(state, peer, command.day).map(|(day, _)| day).collect();
+        // Only the net is agreed. The gross amounts may be the peer's, and false ones must not enter the ledger.
+        let is_owed = is_owed.clamp(ours.due_from - ours.late_claims, ours.due_from + ours.late_debts);
+        let owes = debt + is_owed;
         let clearing = LedgerAccount::ProvinceClearing(peer);
         posting::post(state, reason.clone(), LedgerAccount::DueTo(peer), clearing, owes);
         posting::post(state, reason.clone(), clearing, LedgerAccount::DueFrom(peer), is_owed);

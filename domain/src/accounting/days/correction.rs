@@ -53,6 +53,18 @@ pub(crate) fn correct_position(
     }
     due_to.check_price()?;
     due_from.check_price()?;
+    add_through_suspense(state, peer, day, due_to, due_from);
+    Ok(Outcome::Done)
+}
+
+/// Increases the debt to `peer` and the claim on it, and puts each amount into suspense.
+pub(super) fn add_through_suspense(
+    state: &mut State,
+    peer: ProvinceId,
+    day: BusinessDay,
+    due_to: Money,
+    due_from: Money,
+) {
     provinces::add_to_day(state, peer, day, PairDay { due_to, due_from, by_sums: true, ..PairDay::default() });
     let credits = [(LedgerAccount::DueTo(peer), -due_to), (LedgerAccount::DueFrom(peer), due_from)];
     for (account, credit) in credits.into_iter().filter(|(_, credit)| *credit != Money::ZERO) {
@@ -72,5 +84,4 @@ pub(crate) fn correct_position(
         let difference = suspense::store(state, row);
         suspense::park(state, difference, credit);
     }
-    Ok(Outcome::Done)
 }

@@ -1,11 +1,25 @@
 //! Queries for accounting days.
 
 use crate::accounting::days::{Day, DayStatus, Netting};
-use crate::base::time::BusinessDay;
+use crate::alarms::{Alarm, AlarmCode};
+use crate::base::time::{BusinessDay, LogTime};
 use crate::ledger::TrialBalanceLine;
 use crate::state::State;
 
+/// Time after `positions_due` by which a day must be certified, in minutes.
+const CERTIFICATE_GRACE_MINUTES: u64 = 120;
+
 impl State {
+    /// Returns an alarm for the oldest day that should be certified at `now` and is not, whatever the cause.
+    #[must_use]
+    pub fn uncertified_day_alarm(&self, now: LogTime) -> Option<Alarm> {
+        let Day { cut, status, .. } = self.first_day_before(DayStatus::Certified)?;
+        let minutes = u64::from(self.accounting_policy().positions_due) + CERTIFICATE_GRACE_MINUTES;
+        let due = cut.day.next().start().plus_ms(minutes * 60_000);
+        let about = format!("{} is still {}, and later days wait for it", cut.day, status.name());
+        (due <= now).then(|| Alarm::new(AlarmCode::DayUncertified, format!("province:{}", self.province), about, due))
+    }
+
     /// Returns the current accounting day, or day 0 before the first log entry.
     #[must_use]
     pub fn open_day(&self) -> BusinessDay {

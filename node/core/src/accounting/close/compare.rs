@@ -22,17 +22,22 @@ use super::{Closer, Stage, StageError, StepOutcome};
 
 /// Maximum requests for entries in one comparison. Remaining buckets are left to the comparison after the repair.
 const DRILLS_MAX: usize = 2;
+/// Interval at which the days that are still unposted are compared again, because the peer may have been restored.
+const REPEAT_INTERVAL: Duration = Duration::from_secs(120);
 
 /// The stage that compares and repairs.
 #[derive(Default)]
 pub(super) struct CompareStage {
     peers: BTreeMap<ProvinceId, Peer>,
+    /// The monotonic time at which the results were last discarded.
+    forgotten_at: Duration,
 }
 
 /// Progress of the comparison with one province.
 #[derive(Default)]
 struct Peer {
-    /// Our tally of each fully compared day. The responding side's entries never change after the day cut.
+    /// Our tally of each fully compared day. The responding side's entries change after the day cut only if it is
+    /// restored.
     done: BTreeMap<BusinessDay, Tally>,
     /// Days that the peer has reported as not posted.
     open_days: BTreeSet<BusinessDay>,
@@ -41,12 +46,21 @@ struct Peer {
 impl Stage for CompareStage {
     const NAME: &'static str = "compare";
     const BACKOFF_MAX: Duration = Duration::from_secs(15);
+    const IDLE_MAX: Option<Duration> = Some(REPEAT_INTERVAL);
 
     async fn step(&mut self, closer: &Closer) -> Result<StepOutcome, StageError> {
+        let now = closer.context.env.clock.monotonic();
+        if now >= self.forgotten_at + REPEAT_INTERVAL {
+            self.forgotten_at = now;
+            self.peers.values_mut().for_each(|peer| peer.done.clear());
+        }
         let connected = closer.context.peer_urls().into_keys();
         self.peers = connected.map(|code| (code, self.peers.remove(&code).unwrap_or_default())).collect();
         let all = self.peers.iter_mut().map(|(code, peer)| peer.catch_up(closer, *code));
-        futures::future::join_all(all).await.into_iter().try_fold(StepOutcome::Idle, |idle, done| done.map(|()| idle))
+        let results = futures::future::join_all(all).await;
+        *closer.compared.lock() =
+            self.peers.iter().flat_map(|(code, peer)| peer.done.keys().map(|day| (*code, *day))).collect();
+        results.into_iter().try_fold(StepOutcome::Idle, |idle, done| done.map(|()| idle))
     }
 }
 

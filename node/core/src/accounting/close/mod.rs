@@ -15,12 +15,16 @@ mod compare;
 pub mod digests;
 pub mod netting;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::OptionFuture;
+use mpss_domain::BusinessDay;
 use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::{Command, Outcome, ProvinceId, Refusal, State};
 use mpss_routing::{PeerCall, PeerError};
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
@@ -41,7 +45,7 @@ const QUIET_ATTEMPTS: u32 = 10;
 
 /// Closes days for as long as this replica is the leader.
 pub(crate) async fn close_days(context: Context, term: LeadershipTerm) {
-    let closer = Closer { context, term, notify: watch::Sender::new(()) };
+    let closer = Closer { context, term, notify: watch::Sender::new(()), compared: Mutex::default() };
     futures::join!(
         closer.watch_days(),
         closer.drive(check::CheckStage::default()),
@@ -58,6 +62,8 @@ trait Stage: Send {
     const NAME: &'static str;
     /// Maximum backoff between two attempts.
     const BACKOFF_MAX: Duration;
+    /// Time after which an idle stage runs although nothing has changed here.
+    const IDLE_MAX: Option<Duration> = None;
 
     /// Performs the next unit of work.
     fn step(&mut self, closer: &Closer) -> impl Future<Output = Result<StepOutcome, StageError>> + Send;
@@ -97,6 +103,8 @@ struct Closer {
     term: LeadershipTerm,
     /// Notified when a day's status changes.
     notify: watch::Sender<()>,
+    /// The unposted days whose comparison with a province is complete.
+    compared: Mutex<BTreeSet<(ProvinceId, BusinessDay)>>,
 }
 
 impl Closer {
@@ -129,8 +137,13 @@ impl Closer {
                     attempts = 0;
                 }
                 Ok(StepOutcome::Idle) => {
-                    // Cannot fail: `self` owns the sender.
-                    let _ = notify.changed().await;
+                    let timeout = OptionFuture::from(S::IDLE_MAX.map(|idle| self.context.env.clock.sleep(idle)));
+                    tokio::select! {
+                        biased;
+                        // Cannot fail: `self` owns the sender.
+                        _ = notify.changed() => {}
+                        Some(()) = timeout => {}
+                    }
                     attempts = 0;
                 }
                 Err(reason) => {

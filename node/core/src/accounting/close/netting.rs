@@ -46,8 +46,12 @@ impl ProvinceReport {
                 .into_iter()
                 .chain([sums.inbound.count, sums.outbound.count])
         });
+        let posted = self.report.posted.as_deref().unwrap_or_default();
+        let figures = figures.chain(
+            posted.iter().flat_map(|row| [row.one_owes, row.other_owes]).map(|amount| amount.as_fen().unsigned_abs()),
+        );
         self.report.province == province
-            && pairs.len() <= ROWS_MAX
+            && pairs.len() + posted.len() <= ROWS_MAX
             && figures.fold(0, u64::saturating_add) <= FIGURE_MAX
     }
 }
@@ -85,15 +89,29 @@ impl Stage for NetStage {
         });
         let mut reports: Vec<_> = futures::future::join_all(requests).await.into_iter().flatten().collect();
         let state = closer.read(State::clone);
+        let is_complete = reports.len() == provinces.len();
         provinces.insert(0, context.province);
         reports.push(ProvinceReport::of(&state, day));
 
-        let netting = net(&state, day, &provinces, reports);
+        let posted: Vec<_> =
+            reports.iter().flat_map(|response| response.report.posted.iter().flatten().copied()).collect();
+
         let due = day.next().start().plus_ms(u64::from(state.accounting_policy().positions_due) * 60_000);
+        let is_due = has_waited && clock.wall_ms() >= due.0;
+        // Until then the comparison may repair a restored province's entries one by one, which says more than a gap.
+        if !is_due {
+            reports.iter_mut().for_each(|response| response.report.recovered_with = None);
+        }
+        let netting = net(&state, day, &provinces, reports);
+        let lacks_party =
+            posted.iter().any(|pair| netting.absent.contains(&pair.one) || netting.absent.contains(&pair.other));
+        if state.has_ended_before_restore(day) && (!is_complete || lacks_party) {
+            return Err(StageError::Waiting("a province that may be part of the lost netting has not reported"));
+        }
         if netting.absent.is_empty() && netting.differing.is_empty() {
             // All provinces are keeping up, so the grace period restarts for later days.
             self.waiting_since.clear();
-        } else if has_waited && clock.wall_ms() >= due.0 {
+        } else if is_due {
             tracing::warn!(%day, absent = ?netting.absent, differing = ?netting.differing, "the day is netted without some provinces");
         } else {
             return Err(StageError::Waiting("a province has not reported a checked day, or a pair differs"));
@@ -144,6 +162,15 @@ impl Stage for PostStage {
         if !is_valid {
             return Err(StageError::InvalidResponse(ProvinceId::NATIONAL));
         }
+        // An event that is repaired or answered after its amount was parked as a gap would be booked twice.
+        let is_uncompared = |(peer, ..): (ProvinceId, Money, Money)| {
+            closer.context.is_connected(peer) && !closer.compared.lock().contains(&(peer, day))
+        };
+        if closer.read(|state| state.has_ended_before_restore(day))
+            && command.positions.iter().filter_map(|pair| pair.seen_by(here)).any(is_uncompared)
+        {
+            return Err(StageError::Waiting("the comparison may still repair entries that the restore has lost"));
+        }
         closer.record(Command::PostPositions(Box::new(command))).await
     }
 }
@@ -160,7 +187,7 @@ mod tests {
         let claim = PairDay { due_from: Money::fen(FIGURE_MAX.cast_signed()), ..PairDay::default() };
         for (rows, is_valid) in [(1, true), (2, false)] {
             let pairs = vec![(ProvinceId::NATIONAL, BusinessDay(1), claim); rows];
-            let report = PositionReport { province, is_ready: true, pairs };
+            let report = PositionReport { province, is_ready: true, pairs, posted: None, recovered_with: None };
             assert_eq!(ProvinceReport { report, is_cut: true }.is_valid(province), is_valid);
         }
     }

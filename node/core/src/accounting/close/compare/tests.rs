@@ -68,7 +68,12 @@ fn closer(node: &TestNode, peer: Arc<FakePeer>) -> Closer {
     let dispatch = Dispatch::new(peer, context.env.clock.clone(), context.env.random.clone(), options);
     let status = context.replica.watch().borrow().clone();
     let term = LeadershipTerm::of(&context.replica, &status).unwrap();
-    Closer { context: Context { dispatch, ..context.clone() }, term, notify: tokio::sync::watch::Sender::new(()) }
+    Closer {
+        context: Context { dispatch, ..context.clone() },
+        term,
+        compared: Default::default(),
+        notify: tokio::sync::watch::Sender::new(()),
+    }
 }
 
 #[tokio::test(start_paused = true)]
