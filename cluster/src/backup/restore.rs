@@ -9,6 +9,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use mpss_domain::restore::fence::prepare_restore;
+use mpss_domain::restore::gate;
 use mpss_mutants::{Mutant, is_planted};
 use mpss_runtime::{Disk, Env};
 
@@ -90,6 +91,7 @@ pub(super) async fn restore(
         return Err(BackupError::Damaged { file: "the source".to_owned(), reason });
     }
     prepare_restore(&mut state);
+    gate::close(&mut state);
 
     let first = *options.initial_members.keys().next().expect("this replica is one");
     let last = LogIdRow { term: replayed.last.term + 1, node: first, index: reached + SKIPPED_ENTRIES };

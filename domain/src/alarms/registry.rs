@@ -131,6 +131,7 @@ alarms! {
     JobFailed "job_failed" Major 10 any "后台作业多次失败，已停止" "Job given up";
     Quarantine "quarantine" Major 10 any "有指令或定时任务被隔离" "Command or timer quarantined";
     DayUncertified "day_uncertified" Major 300 any "日终轧账逾期未完成" "Day not certified";
+    ProvinceClosed "province_closed" Critical 10 any "数据恢复后尚未开放业务" "Province closed after a restore";
 }
 
 impl AlarmCode {

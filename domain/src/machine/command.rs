@@ -141,6 +141,7 @@ pub use crate::rails::recharge::request::TopUpByCard;
 pub use crate::rails::upp::PayUpp;
 pub use crate::rails::upp::commands::{ConfirmUpp, RefundUpp, ReverseUpp};
 pub use crate::rails::upp_wallet::migrate::{MigrateWallet, MigrateWallets};
+pub use crate::restore::gate::OpenProvince;
 pub use crate::restore::release::ReleasePayouts;
 pub use crate::sms::SendSms;
 pub use crate::sms::inbound::{RecordInboundSms, ReplyBySms, SmsCommandKind};
@@ -461,6 +462,7 @@ commands! {
     plain RecordJobFailure(Job) => crate::jobs::failures::record_failure;
     plain Quarantine(Box<Quarantine>) => crate::quarantine::rules::quarantine;
     staff ReleaseQuarantine(ReleaseQuarantine) => crate::quarantine::rules::release;
+    staff OpenProvince(OpenProvince) => restore::gate::open;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

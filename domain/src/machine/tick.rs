@@ -39,8 +39,11 @@ impl State {
     }
 }
 
-/// Returns the earliest timer that is not parked.
+/// Returns the earliest timer that is not parked. A closed province has none.
 fn first_timer(state: &State) -> Option<Timer> {
+    if state.closed_at().is_some() {
+        return None;
+    }
     state.timers.iter().map(|(timer, ())| *timer).find(|timer| !state.quarantine.has_timer(*timer))
 }
 

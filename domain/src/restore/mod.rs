@@ -10,6 +10,7 @@
 
 pub(crate) mod debt;
 pub mod fence;
+pub mod gate;
 pub mod hold;
 pub mod release;
 pub mod rollback;
@@ -96,6 +97,8 @@ pub(crate) struct RestoreRows {
     pub(crate) unfenced: Option<LogTime>,
     /// The leader's clock at the first entry after the last restore. Log time may be ahead of it.
     pub(crate) started_at: LogTime,
+    /// The restore point, until two users have opened the province.
+    pub(crate) closed_at: Option<LogTime>,
     pub(crate) hold: Option<PayoutHold>,
     /// The holds that have ended. The bank may still execute or return a payout of their periods.
     pub(crate) released: Vec<PayoutHold>,

@@ -15,6 +15,7 @@ use crate::fulfilment::lottery::awards::request as awards;
 use crate::machine::command::{Command, DecideApproval};
 use crate::orders::{held_refund, refund};
 use crate::quotas::{Owner, Quota};
+use crate::restore::gate;
 use crate::staff::case::{Case, check_not_maker};
 use crate::staff::{
     Actor, Approval, ApprovalRequest, ApprovalStatus, ApprovalSubject, Name, Permission, Principal, Role,
@@ -51,6 +52,10 @@ pub struct Preview {
 /// Applies a command with a staff origin: checks the permission, runs the command or stores it for approval, and writes
 /// the audit record.
 pub(crate) fn execute(state: &mut State, actor: Actor, reason: &str, command: &Command) -> Result<Outcome, Refusal> {
+    if !gate::admits(state, &actor) {
+        let permission = command.case(state).map_or(Permission::ApprovalDecide, |case| case.permission);
+        return record::record(state, AuditRecord::new(permission, actor), Err(Refusal::ProvinceClosed));
+    }
     if let Command::DecideApproval(decision) = command {
         return decide(state, actor, decision);
     }

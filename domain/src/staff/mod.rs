@@ -227,6 +227,13 @@ pub struct StaffUser {
     recovery: Option<(u64, LogTime)>,
 }
 
+impl StaffUser {
+    /// Returns `true` if the user's last invitation, which has replaced all factors, is later than `time`.
+    pub(crate) fn is_invited_after(&self, time: LogTime) -> bool {
+        self.invited_at > time
+    }
+}
+
 /// A user's authentication factors.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Factors {

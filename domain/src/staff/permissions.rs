@@ -156,6 +156,7 @@ permissions! {
     ScrubStart "storage.scrub" [Operator] => [] [] [] "启动数据巡检" "Start a scrub of a node's disks";
     LossAccept "storage.accept_loss" [Operator] => [Operator, Finance] [] [UsersOnly] "确认流水记录丢失" "Accept the loss of journal records";
     QuarantineRelease "quarantine.release" [Operator] => [Operator, Security] [] [UsersOnly] "解除隔离" "Release the quarantined commands and timers";
+    ProvinceOpen "province.open" [Operator, National, Security] => [Operator, National, Security, Finance] [] [UsersOnly] "恢复后开放业务" "Open the province after a restore";
     AlarmRead "alarm.read" [Operator, National, Security, Finance, Auditor, Monitor, Compliance] => [] [] [] "查看告警" "Read alarms";
     AlarmAcknowledge "alarm.acknowledge" [Operator, National, Security, Finance] => [] [] [] "确认告警" "Acknowledge an alarm";
     AlarmTest "alarm.test" [Operator, National] => [] [] [] "发送测试告警" "Raise a test alarm";

@@ -8,6 +8,7 @@ use crate::audit::UNKNOWN;
 use crate::audit::record::{self, AuditRecord};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::restore::gate;
 use crate::staff::principal::has_ended;
 use crate::staff::users::put;
 use crate::staff::{Factors, Name, Permission, SecretDigest, StaffUser};
@@ -78,6 +79,9 @@ pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Re
         }
         if user.grant.corporate.is_some_and(|customer| has_ended(state, customer)) {
             return Err("corporate customer closed or rejected");
+        }
+        if !gate::admits_user(state, command.name) {
+            return Err("not invited since the restore");
         }
         let result = consume_factor(&mut user, command);
         let has_password = command.result != SignInResult::Wrong;

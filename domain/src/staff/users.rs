@@ -166,7 +166,7 @@ fn check_grant(state: &State, Grant { roles, sp, corporate, .. }: &Grant) -> Res
 }
 
 /// Command from a node to invite a user. One node suffices for each of the first two security officers; recovering an
-/// existing user takes two nodes.
+/// existing user takes two nodes, except while the province is closed after a restore.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecoverUser {
     /// The sign-in name.
@@ -195,6 +195,8 @@ pub(crate) fn recover_user(state: &mut State, command: &RecoverUser) -> Result<O
             line.checker = Some(std::mem::replace(&mut line.actor, format!("node:{first}")));
             Ok(UserChange::Invite(command.invitation))
         }
+        // A restored group may have one node, and no user can act until a node has invited one.
+        Some(_) if state.closed_at().is_some() => Ok(UserChange::Invite(command.invitation)),
         Some(user) => {
             put(state, command.name, StaffUser { recovery: Some((command.node, state.now)), ..user });
             Err(Refusal::SecondNodeNeeded)

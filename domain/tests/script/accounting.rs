@@ -248,6 +248,7 @@ impl Runner {
                 settlement: self.settlement(step.name(0)?),
                 paid: step.name(1)? == "paid",
             }),
+            "open-gate" => Command::OpenProvince(mpss_domain::command::OpenProvince { reason: "checked".to_owned() }),
             "check-day" | "positions" | "certify" | "repair" | "correct-position" => self.close_command(step)?,
             _ => return self.file_command(step),
         }))

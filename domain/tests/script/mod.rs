@@ -216,6 +216,7 @@ impl Runner {
             "backup" => self.back_up(),
             "crowd" => self.backup.crowding = Some(restore::filler(accounting::number(parsed.name(0)?)?)),
             "restore" => self.restore()?,
+            "close-gate" => mpss_domain::restore::gate::close(&mut self.state),
             "mutant" => Mutant::from_name(parsed.name(0)?).ok_or("no such mutant")?.plant(),
             "fenced" => self.see_fenced()?,
             "account" => self.see_account(&parsed)?,

@@ -14,12 +14,16 @@ pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
             .to_owned(),
     );
     lines.push(format!(
-        "held: payouts and sweeps to the UPP, until the custody statements from {} to the day of that start are reconciled and two users release them (POST /v1/payout-hold/release, docs/how-to/restore.md)",
+        "held: payouts and sweeps to the UPP, until the custody statements from {} to the day of that start are reconciled and two users release them (POST /v1/payout-hold/release, docs/how-to/accounting.md)",
         reached.at.business_day()
     ));
     lines.push("ended: all sessions, staff invitations and recovery codes".to_owned());
     lines.push(
         "valid again: the users, tokens, SP keys and passwords of the restore point; repeat every later suspension and revocation, listed or not"
+            .to_owned(),
+    );
+    lines.push(
+        "closed: the province serves only staff until two users open it; once the nodes run, invite them with `mpss user recover NAME`"
             .to_owned(),
     );
     lines

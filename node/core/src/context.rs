@@ -1,7 +1,9 @@
 //! The dependencies shared by all parts of a node, built from its validated settings.
 
 use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use mpss_cluster::scrub::ScrubOptions;
@@ -96,6 +98,8 @@ pub struct Context {
     pub alarms: Alarms,
     /// Whether an operator has taken this node out of service.
     pub drain: Drain,
+    /// The cache of [`Context::is_closed`].
+    pub is_known_open: Arc<AtomicBool>,
     /// The memory for request bodies.
     pub bodies: BodyBudget,
     /// The bill queries that await each SP.
@@ -121,14 +125,19 @@ impl Context {
     ///
     /// # Errors
     /// [`RequestError::Unavailable`] if the node is shutting down.
+    ///
+    /// # Panics
+    /// If `work` does, so that the caller's request or job fails.
     pub async fn on_thread<R: Send + 'static>(
         &self,
         name: &'static str,
         work: impl FnOnce() -> R + Send + 'static,
     ) -> Result<R, RequestError> {
         let (sender, receiver) = tokio::sync::oneshot::channel();
-        let _running = self.env.spawner.spawn_dedicated(name, Box::pin(async move { drop(sender.send(work())) }));
-        receiver.await.map_err(|_| RequestError::Unavailable("the node is shutting down".to_owned()))
+        let task = async move { drop(sender.send(catch_unwind(AssertUnwindSafe(work)))) };
+        let _running = self.env.spawner.spawn_dedicated(name, Box::pin(task));
+        let result = receiver.await.map_err(|_| RequestError::Unavailable("the node is shutting down".to_owned()))?;
+        Ok(result.unwrap_or_else(|panic| resume_unwind(panic)))
     }
 
     /// Returns `true` if a session that began at `real_ms` has been ended by a restore from backup.
@@ -136,6 +145,19 @@ impl Context {
     pub fn precedes_restore(&self, real_ms: u64) -> bool {
         let time = LogTime(self.env.clock.wall_ms_of(real_ms));
         self.replica.read(|state| state.precedes_restore(time))
+    }
+
+    /// Returns `true` while the province serves only staff, after a restore.
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
+        // A province never closes while its nodes run, so requests need not wait for the state's lock.
+        if self.is_known_open.load(Ordering::Relaxed) {
+            return false;
+        }
+        let (is_closed, index) = self.replica.read(|state| (state.closed_at().is_some(), state.index()));
+        // A new replica has no state yet.
+        self.is_known_open.fetch_or(!is_closed && index > 0, Ordering::Relaxed);
+        is_closed
     }
 
     /// Returns `true` if the settings or the directory have an address for `province`.
@@ -287,6 +309,7 @@ pub async fn context(
         certificates: external.certificates.clone(),
         alarms: Alarms::new(&settings, env.clock.clone()),
         drain: Drain::new(ms(settings.http.drain_grace_ms), env.clock.clone()),
+        is_known_open: Arc::default(),
         webhooks: WebhookLog::default(),
         accounting: LocalAccountingState::default(),
         statistics: SharedProjection::default(),

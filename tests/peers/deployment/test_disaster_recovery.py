@@ -8,6 +8,7 @@ import collections
 import contextlib
 import http.server
 import json
+import re
 import shlex
 import shutil
 import threading
@@ -306,10 +307,16 @@ def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation
     province.wait_for_routes()
     # The new group's first log entry has ended all sessions and invalidated the current one-time codes.
     province.sessions, province.used_steps = {}, dict.fromkeys(USERS, current_step() + 1)
+    expect("a request of the app while the province is closed", province.public.request("GET /v1/catalogue", province.app).status, 503)
+    for name in ("mei", "bao"):
+        province.used_steps[name] = 0
+        province.enrol(name, re.search(r"https://\S+", province.run(f"user recover {name} --config {province.config(4)}")[0])[0])
+    expected = {lost[0]: ("0.00", "-3.50", "order_not_found"), lost[1]: ("0.00", "3.50", "delivered")}
+    expect("what the other province knows, while this one is closed", province.open_items(), expected)
+    province.request_ok("mei", "POST /v1/restore/opening", {"reason": "nothing to repeat"}, checker="bao")
 
     later = roam()
     print(f"roaming in both directions after the restore: {later}")
-    expected = {lost[0]: ("0.00", "-3.50", "order_not_found"), lost[1]: ("0.00", "3.50", "delivered")}
     expect(f"open items, which exclude {kept + later}", province.open_items(), expected)
 
     settlement = settle(SOLD_ON)

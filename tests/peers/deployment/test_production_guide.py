@@ -298,9 +298,13 @@ class Reader(transcript.Reader):
         assert "/operations/remove_province" in self.submit(self.console(maker, PLATFORM_CONSOLE), "/nation")
         self.request_and_approve(PLATFORM_CONSOLE, maker, checker, "/operations/remove_province", **form)
 
-    def do_wait_for_new_codes(self):
-        for authenticator in self.authenticators.values():
-            authenticator.used = authenticator.step() + 1
+    def do_accept_recovery(self, name):
+        """Enrols with the link that `mpss user recover` has printed."""
+        self.enrol(name, re.search(r"https://\S+/operator/enrol\S+", self.screen)[0])
+
+    def do_open_province(self, url, maker, checker):
+        page = self.submit(self.console(maker, url), "/operator/operations?lang=en")
+        self.request_and_approve(url, maker, checker, link_to("Open the province", page).partition("?")[0], reason="all is repeated")
 
     def do_power_off(self, *names):
         for name in names:

@@ -1,4 +1,4 @@
-//! Restores a province from one node's backup after all its machines are lost, following the operator's manual.
+//! Recovers a province from the loss of its machines and from a poisoned entry, following the operator's manual.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -12,7 +12,7 @@ use mpss_server::development::BuiltInUsers;
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, purchase};
 use mpss_tests::poll::until;
-use mpss_tests::process::Process;
+use mpss_tests::process::{MUTANT_VARIABLE, Process};
 use mpss_tests::seeded::SeededRng;
 use mpss_tests::{binary, clock, number_table};
 use serde_json::{Value, json};
@@ -47,10 +47,24 @@ impl Province {
     }
 
     fn start_days_later(&self, log: &str, days: i64) -> Vec<Process> {
+        self.start_with_mutant(log, days, "")
+    }
+
+    /// Opens the province after a restore.
+    async fn open_gate(&self) {
+        invite_openers(&self.file("node-1.toml")).await;
+        self.send_ok(&format!("open-{}", now_ms()), opening()).await;
+        for number in 1..=3 {
+            self.wait_for(&format!("/v1/cluster?node={number}"), r#""closed":false"#).await;
+        }
+    }
+
+    fn start_with_mutant(&self, log: &str, days: i64, mutant: &str) -> Vec<Process> {
         let node = |number: u32| {
             let settings = self.file(&format!("node-{number}.toml"));
             let log = self.dir.join(format!("{log}-{number}"));
             let process = serve(number, &settings, &log).with_clock_offset(clock::offset_ms() + days * 86_400_000);
+            let process = process.with_mutant(mutant);
             process.start();
             process
         };
@@ -151,6 +165,22 @@ impl Province {
     }
 }
 
+/// Invites the built-in users who can open a restored province.
+async fn invite_openers(config: &str) {
+    for name in ["wei", "yun", "an", "bao", "cai"] {
+        let recover = async || tried(&run(binary::mpss(), &["user", "recover", name, "--config", config]));
+        until("an invitation", TIMEOUT, recover).await;
+    }
+}
+
+fn now_ms() -> i64 {
+    SystemTime::UNIX_EPOCH.elapsed().expect("after 1970").as_millis() as i64
+}
+
+fn opening() -> Request {
+    Request::post("/v1/restore/opening", json!({"reason": "the lost blocks are repeated"}))
+}
+
 /// Restricts a file to its owner, because it contains secrets.
 fn private(file: &str) {
     use std::os::unix::fs::PermissionsExt;
@@ -231,6 +261,10 @@ async fn province_is_restored_from_one_backup() {
     }
 
     let _nodes = province.start("log-again");
+    assert_eq!(province.send("stale-user", opening(), 400..500).await["code"], "province_closed");
+    let refused = printed(&run(Path::new("sh"), &[&province.file("first-sale.sh")]));
+    assert!(refused.contains("returned error: 503"), "{refused}");
+    province.open_gate().await;
     let now = until("the statement is there again", TIMEOUT, async || paid().await).await;
     assert_eq!(now, statement, "the journal was restored");
     assert_eq!(province.sell().await, (account.clone(), order), "repeated requests get the same responses");
@@ -246,7 +280,8 @@ async fn survivor_that_was_behind_the_backup_is_restored_only_on_request() {
     let dir = TestDir::create();
     let directory = dir.path().join("province");
     let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };
-    let (first, backups) = (province.file("node-1.toml"), province.file("backups"));
+    let first = province.file("node-1.toml");
+    let backups = province.file("backups");
     let own = std::fs::read_to_string(&first).expect("settings");
     std::fs::write(&first, format!("{own}\n[backup]\ndir = {backups:?}\n")).expect("settings");
 
@@ -320,6 +355,7 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
     }
     let pushed = province.start_billing().await;
     let nodes = province.start_days_later("log-restored", 1);
+    province.open_gate().await;
     let new_file = text(&province.send_ok("new-file", close_file()).await["name"]);
     let files = province.wait_for("/v1/cdr-files", &new_file).await.to_string();
     assert!(new_file > lost_file && !files.contains(&lost_file), "{files}");
@@ -357,6 +393,7 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
         done(&run(binary::mpss(), &["restore", "--from", &from, "--config", &settings]));
     }
     let _nodes = province.start_days_later("log-restored-again", 1);
+    province.open_gate().await;
     assert!(text(&province.send_ok("newest-file", close_file()).await["name"]) > new_file);
     let download = Request::get(format!("/v1/payout-files/{}", text(&payout_file["payout_file_id"])));
     assert_eq!(province.send("download", download, 400..500).await["code"], "payouts_held");
@@ -415,6 +452,10 @@ async fn restore_to_an_earlier_entry(harness: Harness<'_>) {
     done(&run(binary::mpss(), &["restore", "--from", left, "--config", settings, "--to-entry", &entry]));
     node.process.start();
     cluster.ready(&node).await;
+    let while_closed = printed(&clearing());
+    assert!(while_closed.contains("44 and 51: 2 of 4 items open"), "{while_closed}");
+    invite_openers(settings).await;
+    harness.send_ok("44", &opening().with_key("open")).await;
     let later = buy_both_ways("later").await;
 
     let compared = clearing();
@@ -425,4 +466,57 @@ async fn restore_to_an_earlier_entry(harness: Harness<'_>) {
         assert!(named.lines().any(|line| line.contains(order) && line.contains(status)), "{named}");
     }
     assert!(!kept.iter().chain(&later).any(|order| named.contains(order)), "{named}");
+}
+
+#[tokio::test]
+async fn timer_that_panics_on_every_replica_is_parked_until_it_is_released() {
+    const BUG: &str = "unfreeze-panics";
+    let dir = TestDir::create();
+    let directory = dir.path().join("province");
+    let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };
+    let nodes = province.start("log");
+    let (account, order) = province.sell().await;
+    let in_an_hour = now_ms() + clock::offset_ms() + 3_600_000;
+    let until_then = mpss_domain::LogTime(in_an_hour.cast_unsigned()).to_string();
+    province.send_ok("freeze", endpoints::freeze_account(&account, "482913", Some(until_then)).cast()).await;
+    nodes.iter().for_each(Process::kill);
+
+    let nodes = province.start_with_mutant("log-poisoned", 1, BUG);
+    let stopped =
+        until("a node stops", TIMEOUT, async || nodes.iter().find(|node| !node.is_running()).ok_or("none")).await;
+    let log = stopped.log();
+    assert!(log.contains("broke an invariant in the timer Unfreeze") && log.contains("restore.md#"), "{log}");
+    let entry = log.split_once("mpss quarantine --entry ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+    let entry: u64 = entry.expect("the command");
+    let first = nodes.iter().position(|node| node.name() == stopped.name()).expect("one of them") + 1;
+    // The last node may not have learned that the entry is committed.
+    drop(nodes);
+
+    let with_bug = |arguments: &[&str], number: usize| {
+        let mut command = Command::new(binary::mpss());
+        command.args(arguments).args(["--config", &province.file(&format!("node-{number}.toml"))]);
+        printed(&command.env(MUTANT_VARIABLE, BUG).output().expect("mpss starts"))
+    };
+    let quarantine =
+        |entry: u64, number| with_bug(&["quarantine", "--entry", &entry.to_string(), "--reason", "incident 7"], number);
+    let earlier = quarantine(entry - 1, first);
+    assert!(earlier.contains("applies cleanly"), "{earlier}");
+    for number in 1..=3 {
+        let output = quarantine(entry, number);
+        assert!(output.contains("quarantined: the timer Unfreeze") || output.contains("lacks entry"), "{output}");
+    }
+    assert!(quarantine(entry, first).contains("nothing has changed"));
+    let replayed = with_bug(&["verify", &province.file(&format!("node-{first}"))], first);
+    assert!(replayed.contains("is intact"), "{replayed}");
+
+    let nodes = province.start_with_mutant("log-quarantined", 1, BUG);
+    province.wait_for(&format!("/v1/orders/{order}"), &order).await;
+    province.wait_for("/v1/alarms", "the timer Unfreeze").await;
+    province.wait_for("/v1/audit", "incident 7").await;
+    province.wait_for(&format!("/v1/accounts/{account}"), r#""status":"frozen""#).await;
+    nodes.iter().for_each(Process::kill);
+
+    let _corrected = province.start_days_later("log-corrected", 1);
+    province.send_ok("release", Request::post("/v1/quarantine/release", json!({"reason": "fixed"}))).await;
+    province.wait_for(&format!("/v1/accounts/{account}"), r#""status":"active""#).await;
 }

@@ -136,7 +136,7 @@ fn router_with(
     let failures =
         RateLimiter::new("http.address_requests_per_second", http.address_requests_per_second, &*context.env.random);
     let inbound_sms = SmsCommands::new(context.clone());
-    let drained = axum::middleware::from_fn_with_state(context.drain.clone(), mpss_http::drain::refuse_clients);
+    let drained = axum::middleware::from_fn_with_state(Arc::new(context.clone()), mpss_http::drain::refuse_clients);
     let rates =
         RateLimiter::new("sp.requests_per_second", context.settings.sp.requests_per_second, &*context.env.random);
     let (proven_addresses, charges) = Default::default();

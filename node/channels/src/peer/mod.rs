@@ -44,6 +44,7 @@ use axum::extract::{FromRequest, RawPathParams, Request, State};
 use axum::http::header::CONTENT_TYPE;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method};
+use axum::middleware::from_fn_with_state;
 use axum::response::Response;
 use axum::routing::{get, post};
 use bytes::Bytes;
@@ -213,21 +214,23 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .route(SMS_PATH, post(self_service::sms))
         .route(OFFERS_PATH, post(self_service::offer))
         .route(ORDERS_PATH, post(self_service::order))
-        .route(ENCRYPTION_KEY, get(encryption_key))
         .route(close::CLEARING, get(close::clearing))
         .route(close::BUCKETS, get(close::buckets))
-        .route(postings::PATH, post(postings::list))
         .route(close::REPORT, get(close::report))
         .route(close::POSITIONS, get(close::positions))
         .route(certify::PATH, post(close::countersign))
         .route(statistics::PATH, post(close::statistics))
         .route(checkpoints::PATH, post(witness::cosign))
+        .route(BLOCKS_PATH, post(nation::occupied_blocks))
+        .route(CUSTODY_PATH, post(nation::custody_account))
+        .route_layer(from_fn_with_state(Arc::new(peer.context.clone()), mpss_http::drain::refuse_while_closed))
+        // A province that is closed after a restore still learns the directory, and can be compared with.
+        .route(ENCRYPTION_KEY, get(encryption_key))
+        .route(postings::PATH, post(postings::list))
         .route(directory::REVOCATIONS_PATH, post(directory::import_list))
         .route(directory::PATH, post(directory::announce))
         .route(directory::PROBE_PATH, post(directory::probe))
         .route(UPDATE_PATH, post(nation::update))
-        .route(BLOCKS_PATH, post(nation::occupied_blocks))
-        .route(CUSTODY_PATH, post(nation::custody_account))
         .route(STATUS_PATH, post(nation::status))
         .fallback(|| async { Problem::new(ErrorCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) })

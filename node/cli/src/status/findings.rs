@@ -86,9 +86,14 @@ pub(super) fn warnings(report: &Report) -> Vec<String> {
     let mut warnings = report.unread_alarms.clone();
     for group in report.nodes.chunk_by(|one, other| one.province == other.province) {
         let province = &group[0].province;
+        if group.iter().any(|node| node.closed) {
+            warnings.push(format!(
+                "province {province}: closed after a restore until two users open it; invite them with `mpss user recover NAME` (docs/how-to/restore.md)"
+            ));
+        }
         if group.iter().any(|node| node.payouts_held) {
             warnings.push(format!(
-                "province {province}: payouts are held after a restore until finance releases them (docs/how-to/restore.md)"
+                "province {province}: payouts are held after a restore until finance releases them (docs/how-to/accounting.md)"
             ));
         }
         if let Some(count @ 1..) = group.iter().map(|node| node.sps_with_failing_webhooks).max() {
@@ -197,6 +202,7 @@ mod tests {
     #[test]
     fn each_warning_is_reported_once() {
         let cases = [
+            (NodeStatus { closed: true, ..node(2) }, "closed after a restore"),
             (NodeStatus { payouts_held: true, ..node(2) }, "payouts are held"),
             (NodeStatus { sps_with_failing_webhooks: 2, ..node(2) }, "webhook_failing for 2 "),
             (with_certificate("server", 13), "expires in 13 days"),

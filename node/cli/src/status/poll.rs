@@ -57,6 +57,7 @@ pub(super) struct NodeStatus {
     pub(super) draining: bool,
     /// Whether the ledger balances.
     pub(super) balanced: Option<bool>,
+    pub(super) closed: bool,
     pub(super) payouts_held: bool,
     pub(super) sps_with_failing_webhooks: u64,
     pub(super) log_index: Option<u64>,
@@ -235,6 +236,7 @@ fn read_cluster(body: &mpss_client::ClusterResponse) -> NodeStatus {
         balanced: checks.map(|checks| checks.balanced),
         log_index: checks.map(|checks| checks.log_index),
         digest: checks.map(|checks| checks.digest.clone()),
+        closed: body.closed,
         payouts_held: body.payouts_held,
         sps_with_failing_webhooks: body.sps_with_failing_webhooks as u64,
         group: body.replicas.iter().map(|replica| (replica.node, replica.http_url.clone())).collect(),
@@ -249,7 +251,7 @@ pub(super) fn healthy_node(number: u64) -> NodeStatus {
     let body = serde_json::json!({
         "province": "44", "name": "Guangdong", "name_zh": "广东", "reported_by": number, "unused_number": 4,
         "leader": 1, "term": 3, "state_version": 1, "provinces": [], "requests_in_flight": 0, "secrets": {},
-        "payouts_held": false, "sps_with_failing_webhooks": 0,
+        "closed": false, "payouts_held": false, "sps_with_failing_webhooks": 0,
         "replicas": [{
             "node": number, "role": "follower", "votes": true, "raft_address": "", "http_url": "",
             "health": "up_to_date", "oldest_state_version": 1, "newest_state_version": 2,

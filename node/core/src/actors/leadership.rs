@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use mpss_cluster::{ProposeError, ReadError, Replica, ReplicaStatus, Role};
-use mpss_domain::{CommandEnvelope, Reply, State};
+use mpss_domain::{CommandEnvelope, Outcome, Refusal, Reply, State};
 use tokio::sync::watch;
 
 /// Interval between attempts to record a result while disk space is low.
@@ -24,6 +24,9 @@ pub(crate) enum RecordError {
     /// This replica is no longer the leader.
     #[error("this replica is no longer the leader")]
     TermEnded,
+    /// An operator has quarantined the command.
+    #[error("the command is quarantined")]
+    Quarantined,
     /// The proposal was rejected, or its outcome is unknown.
     #[error(transparent)]
     Propose(#[from] ProposeError),
@@ -67,6 +70,22 @@ impl LeadershipTerm {
         }
     }
 
+    /// Waits while the province is closed after a restore. Returns `false` if the term ends first.
+    pub(crate) async fn wait_until_open(&self) -> bool {
+        let mut changes = self.status.clone();
+        loop {
+            if !self.is_current_in(&changes.borrow_and_update()) {
+                return false;
+            }
+            if self.replica.read(State::closed_at).is_none() {
+                return true;
+            }
+            if changes.changed().await.is_err() {
+                return false;
+            }
+        }
+    }
+
     /// Returns the Raft term number.
     pub(crate) const fn term(&self) -> u64 {
         self.term
@@ -82,6 +101,9 @@ impl LeadershipTerm {
             crate::traces::end_commit(span, &result);
             match result {
                 Err(ProposeError::DiskSpaceLow) => {}
+                Ok(Reply { outcome: Outcome::Refused(Refusal::Quarantined), .. }) => {
+                    return Err(RecordError::Quarantined);
+                }
                 result => return Ok(result?),
             }
             self.replica.clock().sleep(SPACE_RETRY_INTERVAL).await;

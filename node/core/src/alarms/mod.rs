@@ -134,7 +134,7 @@ pub fn of_state(context: &Context) -> Vec<Alarm> {
         state.quota_alarms(now),
         state.job_alarms(),
         state.quarantine_alarms(),
-        Vec::from_iter(state.uncertified_day_alarm(now)),
+        state.uncertified_day_alarm(now).into_iter().chain(state.gate_alarm()).collect(),
     ]
     .concat()
 }

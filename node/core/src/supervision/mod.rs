@@ -19,9 +19,11 @@
 //! requested and at most one wake-up.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use futures::future::join_all;
 use mpss_cluster::Replica;
-use mpss_runtime::{BoxFuture, Env, Supervised};
+use mpss_runtime::{BoxFuture, Env, OnDrop, Supervised};
 use parking_lot::Mutex;
 
 use crate::actors::leadership::LeadershipTerm;
@@ -33,6 +35,9 @@ use crate::outbox::sms_dispatcher::SmsDispatcher;
 use crate::outbox::sms_relay::SmsRelay;
 use crate::outbox::webhook_dispatcher::WebhookDispatcher;
 use crate::staff::checkpoints;
+
+/// Timeout for all workers and actors to stop.
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A named endless loop that runs on the leader, for jobs of crates that depend on this one. It is stopped when the
 /// term ends and may have proposed a command by then, so its commands must be idempotent.
@@ -68,15 +73,14 @@ impl Tree {
         Self { on_every_replica, leader }
     }
 
-    /// Stops all workers and actors, and waits for them.
+    /// Stops all workers and actors, and waits for them for a few seconds at most.
     pub async fn stop(mut self) {
-        // In this order, so that the leader's tasks are not started again.
-        for task in std::mem::take(&mut self.on_every_replica) {
-            task.stop().await;
-        }
-        let of_leader = std::mem::take(&mut *self.leader.tasks.lock());
-        for task in of_leader {
-            task.stop().await;
+        let mut tasks = std::mem::take(&mut self.on_every_replica);
+        tasks.append(&mut self.leader.tasks.lock());
+        tokio::select! {
+            biased;
+            _ = join_all(tasks.into_iter().map(Supervised::stop)) => {}
+            () = self.leader.context.env.clock.sleep(STOP_TIMEOUT) => {}
         }
     }
 }
@@ -138,11 +142,13 @@ impl LeaderBranch {
     }
 }
 
-/// Calls `set_term` when the replica gains or loses the leadership.
+/// Calls `set_term` when the replica gains or loses the leadership of an open province.
 ///
 /// A loss is reported immediately, a gain only after the entries of earlier terms are applied. Otherwise an actor could
 /// read a call or an SMS as unsent, mistake the previous leader's record of sending it for its own, and send it again.
 async fn follow_leadership(replica: Replica, set_term: impl Fn(Option<&LeadershipTerm>)) {
+    // Also after a panic, no task of the leader may outlive its term.
+    let _ends_term = OnDrop(|| set_term(None));
     let mut changes = replica.watch();
     let mut known = None;
     loop {
@@ -154,12 +160,13 @@ async fn follow_leadership(replica: Replica, set_term: impl Fn(Option<&Leadershi
             set_term(None);
             if let Some(leadership) = leadership
                 && leadership.catch_up().await
+                && leadership.wait_until_open().await
             {
                 set_term(Some(&leadership));
             }
         }
         if changes.changed().await.is_err() {
-            return set_term(None);
+            return;
         }
     }
 }

@@ -47,7 +47,7 @@ impl Services {
         });
         let options = HttpOptions::new(&context.settings.http, metrics_text);
         let api_client = crate::capabilities::api(context.clone(), home.clone(), serving.clone(), options);
-        let drained = from_fn_with_state(context.drain.clone(), drain::refuse_clients);
+        let drained = from_fn_with_state(Arc::new(context.clone()), drain::refuse_clients);
         let portal = mpss_portal::router(&SITE_MAP, context.clone(), api_client.clone(), help.clone())
             .map(|(portal, _)| portal.layer(drained));
         let clock = Arc::clone(&context.env.clock);
@@ -151,7 +151,7 @@ impl Servers {
         self.shutdown.send_replace(true);
         drop(self.tls_refresher);
         for task in tasks {
-            task.finished().await;
+            task.idle().await;
         }
     }
 }

@@ -15,6 +15,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::staff::Permission::*;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, ProductId, SpId};
+use mpss_runtime::OnDrop;
 use mpss_values::{AuditObjectKind, AuditTimestamp};
 use parking_lot::Mutex;
 use serde::Deserialize;
@@ -130,10 +131,10 @@ impl ChangeIndex {
         }
         let (index, shared) = (self.clone(), context.clone());
         let build = async move {
+            let _ends = OnDrop(|| index.is_building.store(false, Ordering::Release));
             if let Err(error) = index.extend(&shared, newest, usize::MAX).await {
                 tracing::warn!(%error, "cannot index the audit log; the next request tries again");
             }
-            index.is_building.store(false, Ordering::Release);
         };
         let _running = context.env.spawner.spawn("audit index", Box::pin(build));
         Ok(())

@@ -89,6 +89,8 @@ pub struct ClusterResponse {
     /// misconfiguration.
     #[schema(example = json!({ "password.peppers.1": "5f3c09a1" }))]
     pub secrets: BTreeMap<String, String>,
+    /// Whether the province is closed after a restore.
+    pub closed: bool,
     /// Whether payouts are held after a restore.
     pub payouts_held: bool,
     /// Number of SPs with the alarm `webhook_failing`.

@@ -219,6 +219,7 @@ impl Reference {
             | Command::RepairClearing(_)
             | Command::CorrectPosition(_)
             | Command::RecordJobFailure(_)
+            | Command::OpenProvince(_)
             | Command::Quarantine(_)
             | Command::ReleaseQuarantine(_)
             | Command::ResolveTransfer(_)

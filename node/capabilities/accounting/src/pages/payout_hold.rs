@@ -1,4 +1,4 @@
-//! The hold on payouts after a restore, and the request for its release (`docs/how-to/restore.md`).
+//! The hold on payouts after a restore, and the request for its release (`docs/how-to/accounting.md`).
 
 use mpss_domain::restore::release::PARTIAL_RELEASE_MIN;
 use mpss_domain::staff::Permission;

@@ -8,6 +8,7 @@ use mpss_core::request_error::RequestError;
 use mpss_core::staff::{SessionHolder, built_in, principal_in_session};
 use mpss_domain::accounts::lines::NumberHistory;
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::staff::Holder;
 use mpss_domain::staff::{Actor, CallerType, Permission, Principal};
 use mpss_domain::{CredentialVersion, LogTime, Msisdn, OrderId, ProvinceId, State};
 use mpss_http::validation::text;
@@ -185,6 +186,10 @@ impl AccessCheck<'_> {
                 }
                 (None, None) => return None,
             };
+            // The lost group may have revoked the token. Monitoring must go on.
+            if state.closed_at().is_some() && token.created.holder != Holder::Monitor {
+                return None;
+            }
             let mut networks = token.created.from.iter().filter_map(|network| network.parse::<IpNet>().ok());
             let is_allowed_address = token.created.from.is_empty()
                 || networks.any(|network| address.is_some_and(|at| network.contains(&at)));

@@ -123,6 +123,16 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
     if is_client && operation.permissions[0] != Permission::HealthRead {
         mpss_http::drain::check(&api.context.drain)?;
     }
+    let is_for_staff = match listener {
+        Some(Listener::Public | Listener::Sp | Listener::Forwarded) => false,
+        Some(Listener::Development) => {
+            [Listener::Operator, Listener::Metrics].into_iter().any(|own| operation.is_served_at(own))
+        }
+        _ => true,
+    };
+    if !is_for_staff && replica.is_none() && operation.permissions[0] != Permission::HealthRead {
+        mpss_http::drain::check_open(&api.context)?;
+    }
 
     if operation.body != OwnBodyLimits::default() {
         parts.extensions.insert(operation.body);

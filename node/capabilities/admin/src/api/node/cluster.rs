@@ -91,6 +91,7 @@ pub(crate) fn describe_group(api: &ApiState) -> ClusterResponse {
         },
         requests_in_flight,
         secrets: mpss_secrets::fingerprints::of(&api.context.settings),
+        closed: api.context.is_closed(),
         payouts_held: api.context.replica.read(|state| state.check_payouts_released().is_err()),
         sps_with_failing_webhooks: api
             .context

@@ -6,7 +6,7 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::submit::submit;
 use mpss_domain::Command;
-use mpss_domain::command::ReleaseQuarantine;
+use mpss_domain::command::{OpenProvince, ReleaseQuarantine};
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::text;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 pub(crate) fn routes() -> Vec<Route> {
-    vec![route!(release_quarantine, QuarantineRelease)]
+    vec![route!(release_quarantine, QuarantineRelease), route!(open_province, ProvinceOpen)]
 }
 
 /// The request to end a recovery.
@@ -43,4 +43,19 @@ async fn release_quarantine(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let key = call.key()?;
     let command = ReleaseQuarantine { reason: reason_of(&call)? };
     submit(&api, call.request(key, &command), Command::ReleaseQuarantine(command), None).await
+}
+
+/// Open the province (恢复后开放业务).
+///
+/// A restored province serves only staff until this is approved. Maker and checker must have been invited after the
+/// restore. First repeat the blocks and revocations of the lost period.
+#[utoipa::path(
+    post, path = "/v1/restore/opening", tag = "operation", operation_id = "open_province",
+    request_body = RecoveryEndRequest,
+    responses((status = 200, description = "A repeated request that has been approved", body = OperationResult)),
+)]
+async fn open_province(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let key = call.key()?;
+    let command = OpenProvince { reason: reason_of(&call)? };
+    submit(&api, call.request(key, &command), Command::OpenProvince(command), None).await
 }
