@@ -6,7 +6,7 @@ use crate::accounts::{AccountKind, Limits, Tier};
 use crate::base::money::Money;
 
 /// Upper limit for sums over many requests, far from 64-bit overflow: 10 billion yuan.
-pub(crate) const AMOUNT_SUM_MAX: Money = Money::yuan(10_000_000_000);
+pub(crate) const AMOUNT_SUM_MAX: Money = Money::INPUT_MAX;
 
 /// Replicated, versioned parameters of the rules.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -28,11 +28,20 @@ impl Money {
     /// The largest amount that one request may specify: 10 million yuan. It keeps sums of request amounts far from
     /// 64-bit overflow.
     pub const REQUEST_MAX: Self = Self(1_000_000_000);
+    /// The largest limit, total or accounting amount that may come from outside: 10 billion yuan. Millions of them add
+    /// up within 64 bits.
+    pub const INPUT_MAX: Self = Self(1_000_000_000_000);
 
     /// Creates an amount from fen.
     #[must_use]
     pub const fn fen(fen: i64) -> Self {
         Self(fen)
+    }
+
+    /// Creates an amount from fen that come from outside, or returns `None` beyond [`Money::INPUT_MAX`] of either sign.
+    #[must_use]
+    pub fn from_input(fen: i64) -> Option<Self> {
+        (-Self::INPUT_MAX.0..=Self::INPUT_MAX.0).contains(&fen).then_some(Self(fen))
     }
 
     /// Creates an amount from whole yuan.
@@ -63,6 +72,12 @@ impl Money {
     #[must_use]
     pub const fn abs(self) -> Self {
         Self(self.0.abs())
+    }
+
+    /// Returns `true` if the amount is from zero to [`Money::INPUT_MAX`].
+    #[must_use]
+    pub fn is_valid_limit(self) -> bool {
+        (Self::ZERO..=Self::INPUT_MAX).contains(&self)
     }
 
     /// Checks that the amount is valid for a single request.
@@ -103,7 +118,7 @@ impl Money {
 impl std::ops::Add for Money {
     type Output = Self;
     /// # Panics
-    /// On overflow, which is a bug: request amounts are limited to [`Money::REQUEST_MAX`].
+    /// On overflow, which is a bug: amounts from outside are limited to [`Money::INPUT_MAX`].
     fn add(self, other: Self) -> Self {
         self.checked_add(other).expect("amount overflow")
     }
@@ -112,7 +127,7 @@ impl std::ops::Add for Money {
 impl std::ops::Sub for Money {
     type Output = Self;
     /// # Panics
-    /// On overflow, which is a bug: request amounts are limited to [`Money::REQUEST_MAX`].
+    /// On overflow, which is a bug: amounts from outside are limited to [`Money::INPUT_MAX`].
     fn sub(self, other: Self) -> Self {
         self.checked_sub(other).expect("amount overflow")
     }

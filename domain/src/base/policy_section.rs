@@ -12,7 +12,7 @@ use crate::base::time::BusinessDay;
 /// Maximum of an integer without a declared range: the largest that every JSON reader represents exactly.
 const NUMBER_MAX: i64 = (1 << 53) - 1;
 /// Maximum of an amount without a declared range. Sums of such amounts are far from overflow.
-const AMOUNT_MAX: Money = Money::yuan(10_000_000_000);
+const AMOUNT_MAX: Money = Money::INPUT_MAX;
 /// Maximum length of a text without a declared range, in characters.
 const CHARS_MAX: i64 = 8_000;
 /// Maximum length of a list.

@@ -211,9 +211,9 @@ impl RechargeRail {
 
 pub(crate) fn interpret(response: RechargeResponse, step: CallStep) -> CallResult {
     match response {
-        RechargeResponse::Approved { reference, amount_fen } => match amount_fen {
-            Some(fen) if step == CallStep::Hold => CallResult::CardValue { reference, amount: Money::fen(fen) },
-            // Without the face value, the outcome is treated as unknown.
+        RechargeResponse::Approved { reference, amount_fen } => match amount_fen.and_then(Money::from_input) {
+            Some(amount) if step == CallStep::Hold => CallResult::CardValue { reference, amount },
+            // Without a usable face value, the outcome is treated as unknown.
             None if step == CallStep::Hold => CallResult::NoResponse,
             _ => CallResult::Approved { reference },
         },

@@ -167,7 +167,9 @@ impl UppRail {
     /// Returns [`ExchangeError`] if there is no usable response.
     pub async fn balance(&self, msisdn: Msisdn) -> Result<Option<Money>, ExchangeError> {
         match self.link.exchange(UppRequest::Account(msisdn), ACCOUNT_STATUS_TIMEOUT).await? {
-            UppResponse::Account(UppAccount::Open { balance_fen }) => Ok(Some(Money::fen(balance_fen))),
+            UppResponse::Account(UppAccount::Open { balance_fen }) => {
+                Money::from_input(balance_fen).map(Some).ok_or(ExchangeError::Unknown)
+            }
             UppResponse::Account(UppAccount::None) => Ok(None),
             UppResponse::Call(_) => Err(ExchangeError::Unknown),
         }

@@ -37,7 +37,7 @@ use crate::base::time::{BusinessDay, IdError};
 /// Maximum number of allocations of one entry: a full payout file and some more.
 pub const ALLOCATIONS_MAX: usize = 1_050;
 /// Maximum absolute amount of an allocation.
-pub const ALLOCATION_AMOUNT_MAX: Money = Money::fen(1_000_000_000_000);
+pub const ALLOCATION_AMOUNT_MAX: Money = Money::INPUT_MAX;
 /// The kind of the entry that holds the opening balance of an account's earliest statement.
 pub const OPENING: &str = "opening";
 /// Largest charge that is booked automatically. It is the regulated maximum fee for one interbank transfer.

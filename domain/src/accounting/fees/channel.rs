@@ -78,7 +78,7 @@ impl ChannelFees {
 
     pub(crate) fn is_valid(&self) -> bool {
         self.tariff.is_valid()
-            && !self.tolerance.is_negative()
+            && self.tolerance.is_valid_limit()
             && self.kinds.iter().all(|(kind, tariff)| PRICED_KINDS.contains(kind) && tariff.is_valid())
     }
 }
@@ -98,5 +98,11 @@ mod tests {
         assert_eq!([Refund, Credit, Push].map(fees), [[0, 62, 2_000], [100; 3], [0; 3]]);
         let kept = ChannelFees { refund_fee: RefundFee::Kept, ..plan };
         assert_eq!([Refund, Void].map(|kind| kept.fee(kind, Money::yuan(100)).as_fen()), [0, 61]);
+    }
+
+    #[test]
+    fn plan_with_a_tolerance_beyond_the_bound_is_invalid() {
+        let is_valid = |tolerance| ChannelFees { tolerance, ..ChannelFees::of_ppm(0) }.is_valid();
+        assert_eq!([Money::INPUT_MAX, Money::fen(i64::MAX), Money::fen(-1)].map(is_valid), [true, false, false]);
     }
 }

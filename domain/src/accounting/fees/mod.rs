@@ -103,6 +103,7 @@ impl FeeRule {
             && bounded(self.fixed)
             && bounded(self.min)
             && self.max.is_none_or(|max| max >= self.min)
+            && self.tiers.iter().filter_map(|tier| tier.upto).chain(self.max).all(Money::is_valid_limit)
     }
 }
 

@@ -20,7 +20,7 @@ use crate::state::outcome::Outcome;
 /// Maximum number of lines in an entry.
 pub const LINES_MAX: usize = 20;
 /// Maximum amount of a line: ten billion yuan.
-pub const LINE_AMOUNT_MAX: Money = Money::fen(1_000_000_000_000);
+pub const LINE_AMOUNT_MAX: Money = Money::INPUT_MAX;
 
 /// Command that posts a manual journal entry. It always requires a checker.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

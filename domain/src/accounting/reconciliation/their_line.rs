@@ -11,7 +11,7 @@ use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 
 /// Maximum amount or fee of a readable line, in fen. It keeps sums of differences far from 64-bit overflow.
-const LINE_FEN_MAX: u64 = 1_000_000_000_000;
+const LINE_FEN_MAX: u64 = Money::INPUT_MAX.as_fen().unsigned_abs();
 /// Maximum number of characters stored per field.
 const FIELD_CHARS_MAX: usize = 100;
 /// Maximum number of characters stored of a statement entry's text. MT940 allows six lines of 65.

@@ -11,7 +11,6 @@ use crate::accounting::balancing::Resolution;
 use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::fees::channel::ChannelFees;
 use crate::accounting::reconciliation::Class;
-use crate::accounts::policy::AMOUNT_SUM_MAX;
 use crate::base::bank_name::BankName;
 use crate::base::ids::LayoutName;
 use crate::base::money::Money;
@@ -190,23 +189,23 @@ impl Agreement {
             ("their_cut", self.their_cut < DAY_MINUTES),
             ("file_due", self.file_due.is_none_or(|minute| minute < DAY_MINUTES)),
             ("wait_files", self.wait_files <= WAIT_FILES_MAX),
-            ("tolerance_fen", !self.tolerance.is_negative()),
+            ("tolerance_fen", self.tolerance.is_valid_limit()),
             (
                 "channel_fees",
                 self.channel_fees.as_ref().is_none_or(|plan| plan.is_valid() && self.counterparty.is_channel()),
             ),
             ("differences_max_ppm", self.differences_max_ppm <= 1_000_000),
             ("auto", self.auto.iter().all(|(_, resolution)| !resolution.always_needs_approval())),
-            ("auto_max_fen", !self.auto_max.is_negative()),
-            ("approval_from_fen", !self.approval_from.is_negative()),
-            ("exposure_limit_fen", self.exposure_limit.is_none_or(is_valid_limit)),
-            ("write_off_auto_fen", !self.write_off_auto.is_negative()),
+            ("auto_max_fen", self.auto_max.is_valid_limit()),
+            ("approval_from_fen", self.approval_from.is_valid_limit()),
+            ("exposure_limit_fen", self.exposure_limit.is_none_or(Money::is_valid_limit)),
+            ("write_off_auto_fen", self.write_off_auto.is_valid_limit()),
             ("invoice_name", !is_class || self.invoice_name.is_empty()),
             ("tax_id", !is_class || self.tax_id.is_empty()),
             ("settle.period", period),
             ("settle.delay_days", self.settle.delay_days <= 366),
             ("settle.reserve_ppm", self.settle.reserve_ppm <= 1_000_000),
-            ("settle.payout_min_fen", !self.settle.payout_min.is_negative()),
+            ("settle.payout_min_fen", self.settle.payout_min.is_valid_limit()),
         ];
         checks.into_iter().find(|(_, holds)| !holds).map(|(field, _)| field)
     }
@@ -264,10 +263,6 @@ pub struct CustodyAccount {
     pub bank: String,
     /// The account number.
     pub number: String,
-}
-
-fn is_valid_limit(limit: Money) -> bool {
-    (Money::ZERO..=AMOUNT_SUM_MAX).contains(&limit)
 }
 
 /// Maximum number of additional custody accounts.
@@ -360,9 +355,9 @@ impl AccountingPolicy {
             ("empty_every_open_ms", self.empty_every_open_ms.is_none_or(|ms| ms >= 1_000)),
             ("holidays", self.holidays.len() <= 1_000),
             ("working_days", self.working_days.len() <= 1_000),
-            ("sp_exposure_limit_fen", is_valid_limit(self.sp_exposure_limit)),
+            ("sp_exposure_limit_fen", self.sp_exposure_limit.is_valid_limit()),
             ("agent_exposure_days", (1..=366).contains(&self.agent_exposure_days)),
-            ("province_exposure_limit_fen", is_valid_limit(self.province_exposure_limit)),
+            ("province_exposure_limit_fen", self.province_exposure_limit.is_valid_limit()),
             ("positions_due", self.positions_due < DAY_MINUTES),
             ("additional_custody_accounts", self.has_valid_custody_accounts()),
             ("vat_ppm", self.vat_ppm <= 1_000_000),

@@ -7,6 +7,7 @@
 
 mod amount;
 mod choices;
+mod fen;
 mod ids;
 mod input;
 mod patterns;
@@ -18,6 +19,7 @@ mod value;
 
 pub use amount::{Yuan, YuanSum};
 pub use choices::*;
+pub use fen::Fen;
 pub use ids::*;
 pub use input::Input;
 pub use patterns::id_pattern;

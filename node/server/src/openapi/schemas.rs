@@ -1,11 +1,11 @@
 //! Publishes the schemas of the value types of [`mpss_values`].
 //!
 //! utoipa refers to every type by name. An enumeration keeps its name, so that a generated client has one type for it.
-//! Any other value is a plain string to a client, and its schema replaces the reference.
+//! Any other value is a plain string or integer to a client, and its schema replaces the reference.
 
 use std::collections::BTreeMap;
 
-use mpss_values::{Format, Syntax, id_pattern};
+use mpss_values::{Fen, Format, Syntax, id_pattern};
 use utoipa::openapi::schema::{AdditionalProperties, ArrayItems, SchemaType};
 use utoipa::openapi::{Object, OpenApi as Document, Ref, RefOr, Schema, Type};
 
@@ -15,6 +15,9 @@ const TEXT: &str = r"^\S([^\x00-\x1f\x7f-\x9f]*\S)?$";
 
 /// How utoipa begins the name of an [`mpss_values::Input`].
 const INPUT: &str = "Input_";
+
+/// The name of [`Fen`].
+const FEN: &str = "Fen";
 
 /// Resolves the value types in every parameter and schema of `document`.
 pub(crate) fn resolve_values(document: &mut Document) {
@@ -31,7 +34,7 @@ pub(crate) fn resolve_values(document: &mut Document) {
         }
     }
     let schemas = &mut document.components.get_or_insert_default().schemas;
-    schemas.retain(|name, _| formats.find(name).is_none());
+    schemas.retain(|name, _| name != FEN && formats.find(name).is_none());
     for schema in schemas.values_mut() {
         formats.resolve(schema, false);
     }
@@ -52,6 +55,12 @@ impl Formats {
         match schema {
             RefOr::Ref(reference) => {
                 let name = reference.ref_location.rsplit('/').next().unwrap_or_default();
+                if name == FEN {
+                    let mut value = Fen::request_schema();
+                    value.description = take_description(reference);
+                    *schema = value.into();
+                    return;
+                }
                 let Some(format) = self.find(name) else { return };
                 if let Syntax::Choice { .. } = format.syntax {
                     reference.ref_location = Ref::from_schema_name(format.name).ref_location;
@@ -82,7 +91,10 @@ impl Formats {
                 {
                     match value {
                         RefOr::T(Schema::Object(value)) if has_type(value, &Type::String) => {
-                            *schema = nullable(value.clone()).into()
+                            *schema = nullable(value.clone(), Type::String).into()
+                        }
+                        RefOr::T(Schema::Object(value)) if has_type(value, &Type::Integer) => {
+                            *schema = nullable(value.clone(), Type::Integer).into()
                         }
                         RefOr::Ref(reference) => one.description = take_description(reference),
                         RefOr::T(_) => {}
@@ -100,8 +112,8 @@ fn take_description(reference: &mut Ref) -> Option<String> {
     Some(std::mem::take(&mut reference.description)).filter(|text| !text.is_empty())
 }
 
-fn nullable(mut value: Object) -> Object {
-    value.schema_type = SchemaType::from_iter([Type::String, Type::Null]);
+fn nullable(mut value: Object, kind: Type) -> Object {
+    value.schema_type = SchemaType::from_iter([kind, Type::Null]);
     if let Some(values) = &mut value.enum_values {
         values.push(serde_json::Value::Null);
     }

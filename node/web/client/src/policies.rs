@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mpss_values::{Day, Input, Yuan};
+use mpss_values::{Day, Fen, Input, Yuan};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -103,12 +103,12 @@ pub struct AccountingPolicyDocument {
     /// Saturdays and Sundays on which banks work (调休).
     pub working_days: Option<Vec<Input<Day>>>,
     /// The most that a merchant may owe through its own refunds and reversals, in fen.
-    pub sp_exposure_limit_fen: Option<i64>,
+    pub sp_exposure_limit_fen: Option<Fen>,
     /// The most that an agent may owe, in days of its daily cash limit; 1 to 366.
     #[schema(minimum = 1, maximum = 366)]
     pub agent_exposure_days: Option<u16>,
     /// The most that another province may owe before it gets no new credit, in fen.
-    pub province_exposure_limit_fen: Option<i64>,
+    pub province_exposure_limit_fen: Option<Fen>,
     /// Time on the next day after which the national platform nets without the provinces that have not reported.
     #[schema(pattern = "^([01][0-9]|2[0-3]):[0-5][0-9]$", example = "06:00")]
     pub positions_due: Option<String>,

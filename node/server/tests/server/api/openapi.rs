@@ -53,6 +53,33 @@ async fn exactly_the_documented_operations_are_served() {
 }
 
 #[test]
+fn every_amount_in_fen_of_a_request_is_bounded() {
+    let document = openapi_document();
+    let operations = operations(&document);
+    let mut pending: Vec<&Value> = Vec::new();
+    for (_, _, operation) in &operations {
+        pending.extend([&operation["requestBody"], &operation["parameters"]]);
+    }
+    let mut followed = BTreeSet::new();
+    let mut fields: Vec<(&str, &Value)> = Vec::new();
+    while let Some(value) = pending.pop() {
+        if let Some(reference) = value["$ref"].as_str().filter(|reference| followed.insert(*reference)) {
+            pending.push(document.pointer(&reference[1..]).unwrap());
+        }
+        let properties = value["properties"].as_object().into_iter().flatten();
+        fields.extend(properties.map(|(name, schema)| (name.as_str(), schema)));
+        fields.extend(value["name"].as_str().map(|parameter| (parameter, &value["schema"])));
+        pending.extend(value.as_array().into_iter().flatten());
+        pending.extend(value.as_object().into_iter().flat_map(|object| object.values()));
+    }
+    fields.retain(|(name, _)| name.ends_with("_fen"));
+    assert!(fields.len() >= 20, "{fields:?}");
+    let is_bound = |end: &Value| end.as_i64().and_then(mpss_domain::Money::from_input).is_some();
+    fields.retain(|(_, schema)| !is_bound(&schema["minimum"]) || !is_bound(&schema["maximum"]));
+    assert!(fields.is_empty(), "give these fields the type `mpss_values::Fen`: {fields:#?}");
+}
+
+#[test]
 fn routes_are_added_only_with_their_description() {
     // `.route(` would serve an undocumented route; `route!` cannot.
     let mut declared = 0;

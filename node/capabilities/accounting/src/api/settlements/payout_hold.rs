@@ -1,5 +1,7 @@
 //! The release of payouts that are held after a restore.
 
+#![expect(clippy::float_arithmetic, reason = "the negative minimum in a schema")]
+
 use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
@@ -9,7 +11,7 @@ use mpss_domain::restore::sweeps::LostSweep;
 use mpss_domain::{Command, Money};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem};
-use mpss_values::{Counterparty, DifferenceId, Input, PhoneNumber};
+use mpss_values::{Counterparty, DifferenceId, Fen, Input, PhoneNumber};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -43,8 +45,8 @@ struct LostSweepLine {
     /// The subscriber whose account the UPP credited.
     msisdn: Input<PhoneNumber>,
     /// Amount of the credit, in fen.
-    #[schema(example = 700)]
-    amount_fen: i64,
+    #[schema(value_type = i64, minimum = 0, maximum = 1000000000000_u64, example = 700)]
+    amount_fen: Fen,
 }
 
 /// A calendar day.
@@ -62,7 +64,7 @@ struct LostPayoutLine {
     /// The payee, such as `sp:` and an SP's id.
     counterparty: Input<Counterparty>,
     /// Amount in fen, as in the alarm: the debit less any return and any amount charged before.
-    #[schema(example = 2559)]
+    #[schema(minimum = -1000000000000.0, maximum = 1000000000000.0, example = 2559)]
     amount_fen: i64,
 }
 
@@ -85,18 +87,19 @@ async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     let request = call.json::<ReleasePayoutsRequest>()?;
     let mut command =
         ReleasePayouts { lost_payouts: Vec::new(), days_without_statement: Vec::new(), lost_sweeps: Vec::new() };
+    let fen_max = Money::INPUT_MAX.as_fen();
     for line in &request.lost_payouts {
         command.lost_payouts.push(LostPayout {
             reference: parse("payout_reference", &line.payout_reference, "16 digits")?,
             payee: parse("counterparty", &line.counterparty, "a counterparty, such as sp:<id>")?,
-            amount: Money::fen(line.amount_fen),
+            amount: Money::fen(field::within("amount_fen", line.amount_fen, -fen_max..=fen_max)?),
         });
     }
     for line in &request.lost_sweeps {
         command.lost_sweeps.push(LostSweep {
             difference: field::parse("difference_id", &line.difference_id)?,
             msisdn: field::parse("msisdn", &line.msisdn)?,
-            amount: Money::fen(line.amount_fen),
+            amount: line.amount_fen.money(),
         });
     }
     for Date(day) in &request.days_without_statement {

@@ -9,12 +9,12 @@ use mpss_api::api_state::ApiState;
 use mpss_api::cursor;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::terms::{Agreement, Period, SettleTerms};
-use mpss_domain::{BusinessDay, Command, Money, Refusal, State as ProvinceState};
+use mpss_domain::{BusinessDay, Command, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
 use mpss_values as values;
-use mpss_values::{Day, DifferenceClass, Input, SettlementPeriod};
+use mpss_values::{Day, DifferenceClass, Fen, Input, SettlementPeriod};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::{IntoParams, ToSchema};
@@ -79,7 +79,7 @@ struct AgreementJson {
     #[schema(minimum = 0, maximum = 7)]
     wait_files: Option<u8>,
     /// Amounts that differ by no more than this are matched.
-    tolerance_fen: Option<i64>,
+    tolerance_fen: Option<Fen>,
     /// The fee plan of a channel. Without one, the fees in its files are accepted unchecked.
     channel_fees: Option<ChannelFeesJson>,
     /// Nothing is posted if a file has over 100 lines and more than this share differs; 0 to 1000000.
@@ -90,13 +90,13 @@ struct AgreementJson {
     /// Automatic resolutions, by class of difference.
     auto: Option<BTreeMap<String, String>>,
     /// Largest item that is resolved automatically, in fen.
-    auto_max_fen: Option<i64>,
+    auto_max_fen: Option<Fen>,
     /// Amount at or above which an adjustment or a settlement needs approval, in fen.
-    approval_from_fen: Option<i64>,
+    approval_from_fen: Option<Fen>,
     /// The exposure limit of a merchant, an agent or a province, in fen; null for that of the accounting policy.
-    exposure_limit_fen: Option<i64>,
+    exposure_limit_fen: Option<Fen>,
     /// Largest item that is written off automatically, in fen.
-    write_off_auto_fen: Option<i64>,
+    write_off_auto_fen: Option<Fen>,
     /// Days after which an item in suspense raises an alarm, 0 to 65535.
     #[schema(minimum = 0, maximum = 65535)]
     suspense_days: Option<u16>,
@@ -137,7 +137,7 @@ struct SettlementTermsJson {
     #[schema(maximum = 65535)]
     reserve_days: Option<u16>,
     /// Minimum payout in fen. A smaller amount is carried forward.
-    payout_min_fen: Option<i64>,
+    payout_min_fen: Option<Fen>,
     /// Days after which a debt raises an alarm.
     #[schema(maximum = 65535)]
     debt_days: Option<u16>,
@@ -178,14 +178,14 @@ impl AgreementJson {
         }
         let new = Agreement {
             wait_files: self.wait_files.unwrap_or(new.wait_files),
-            tolerance: self.tolerance_fen.map_or(new.tolerance, Money::fen),
+            tolerance: self.tolerance_fen.map_or(new.tolerance, Fen::money),
             channel_fees: self.channel_fees.as_ref().map(ChannelFeesJson::validate).transpose()?,
             differences_max_ppm: self.differences_max_ppm.unwrap_or(new.differences_max_ppm),
             park: self.park.unwrap_or(new.park),
-            auto_max: self.auto_max_fen.map_or(new.auto_max, Money::fen),
-            approval_from: self.approval_from_fen.map_or(new.approval_from, Money::fen),
-            write_off_auto: self.write_off_auto_fen.map_or(new.write_off_auto, Money::fen),
-            exposure_limit: self.exposure_limit_fen.map(Money::fen),
+            auto_max: self.auto_max_fen.map_or(new.auto_max, Fen::money),
+            approval_from: self.approval_from_fen.map_or(new.approval_from, Fen::money),
+            write_off_auto: self.write_off_auto_fen.map_or(new.write_off_auto, Fen::money),
+            exposure_limit: self.exposure_limit_fen.map(Fen::money),
             suspense_days: self.suspense_days.unwrap_or(new.suspense_days),
             pays_late_acceptance: self.pays_late_acceptance.unwrap_or(new.pays_late_acceptance),
             merchant_number: checks::registration_number(
@@ -217,7 +217,7 @@ impl SettlementTermsJson {
             delay_days: self.delay_days.unwrap_or(defaults.delay_days),
             reserve_ppm: reserve.unwrap_or(Ok(defaults.reserve_ppm))?,
             reserve_days: self.reserve_days.unwrap_or(defaults.reserve_days),
-            payout_min: self.payout_min_fen.map_or(defaults.payout_min, Money::fen),
+            payout_min: self.payout_min_fen.map_or(defaults.payout_min, Fen::money),
             debt_days: self.debt_days.unwrap_or(defaults.debt_days),
         })
     }

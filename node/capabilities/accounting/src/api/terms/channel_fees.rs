@@ -8,7 +8,7 @@ use mpss_domain::accounting::fees::channel::{ChannelFees, PRICED_KINDS, Tariff};
 use mpss_http::Problem;
 use mpss_http::validation::field;
 use mpss_values as values;
-use mpss_values::Input;
+use mpss_values::{Fen, Input};
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{Object, RefOr, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
@@ -23,14 +23,13 @@ pub(super) struct ChannelFeesJson {
     /// The rate. Defaults to zero.
     ppm: Option<Rate>,
     /// Fixed fee for each transaction, in fen.
-    #[schema(minimum = 0, maximum = 1000000000_u64)]
-    fixed_fen: Option<i64>,
+    #[schema(value_type = Option<i64>, minimum = 0, maximum = 1000000000_u64)]
+    fixed_fen: Option<Fen>,
     /// Minimum fee, in fen.
-    #[schema(minimum = 0, maximum = 1000000000_u64)]
-    min_fen: Option<i64>,
+    #[schema(value_type = Option<i64>, minimum = 0, maximum = 1000000000_u64)]
+    min_fen: Option<Fen>,
     /// Maximum fee, in fen; not below the minimum.
-    #[schema(minimum = 0)]
-    max_fen: Option<i64>,
+    max_fen: Option<Fen>,
     /// Treatment of the proportional fee on a refund: `returned` (default) or `kept`.
     refund_fee: Option<Input<values::RefundFee>>,
     /// Other tariffs, by kind: charged for `debit`, `capture`, `payment`, `cash_in`, `push`, `credit` or `cash_out`;
@@ -38,8 +37,7 @@ pub(super) struct ChannelFeesJson {
     #[schema(value_type = Option<BTreeMap<PricedKind, TariffJson>>, example = json!({"credit": {"fixed_fen": 100}}))]
     kinds: Option<BTreeMap<String, TariffJson>>,
     /// A fee that differs by no more than this is matched, in fen.
-    #[schema(minimum = 0)]
-    tolerance_fen: Option<i64>,
+    tolerance_fen: Option<Fen>,
     /// False if the channel deducts its fees without listing them in its files. Defaults to true.
     itemized: Option<bool>,
 }
@@ -64,23 +62,22 @@ struct TariffJson {
     /// The rate. Defaults to zero.
     ppm: Option<Rate>,
     /// Fixed fee for each transaction, in fen.
-    #[schema(minimum = 0, maximum = 1000000000_u64)]
-    fixed_fen: Option<i64>,
+    #[schema(value_type = Option<i64>, minimum = 0, maximum = 1000000000_u64)]
+    fixed_fen: Option<Fen>,
     /// Minimum fee, in fen.
-    #[schema(minimum = 0, maximum = 1000000000_u64)]
-    min_fen: Option<i64>,
+    #[schema(value_type = Option<i64>, minimum = 0, maximum = 1000000000_u64)]
+    min_fen: Option<Fen>,
     /// Maximum fee, in fen; not below the minimum.
-    #[schema(minimum = 0)]
-    max_fen: Option<i64>,
+    max_fen: Option<Fen>,
 }
 
 impl TariffJson {
     fn validate(&self) -> Result<Tariff, Problem> {
         Ok(Tariff {
             ppm: self.ppm.as_ref().map_or(Ok(0), |rate| rate.ppm("channel_fees.ppm"))?,
-            fixed: self.fixed_fen.map_or(Money::ZERO, Money::fen),
-            min: self.min_fen.map_or(Money::ZERO, Money::fen),
-            max: self.max_fen.map(Money::fen),
+            fixed: self.fixed_fen.map_or(Money::ZERO, Fen::money),
+            min: self.min_fen.map_or(Money::ZERO, Fen::money),
+            max: self.max_fen.map(Fen::money),
         })
     }
 }
@@ -104,7 +101,7 @@ impl ChannelFeesJson {
             tariff: TariffJson { ppm: self.ppm.clone(), fixed_fen, min_fen, max_fen }.validate()?,
             refund_fee: field::parse_as::<values::RefundFee>("channel_fees.refund_fee", refund_fee)?,
             kinds,
-            tolerance: self.tolerance_fen.map_or(Money::ZERO, Money::fen),
+            tolerance: self.tolerance_fen.map_or(Money::ZERO, Fen::money),
             itemized: self.itemized.unwrap_or(true),
         })
     }

@@ -10,7 +10,7 @@ use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::field;
 use mpss_values as values;
-use mpss_values::{Day, Input, ProductId};
+use mpss_values::{Day, Fen, Input, ProductId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;
@@ -67,11 +67,11 @@ struct FeeRuleJson {
     #[serde(default)]
     tiers: Vec<FeeTierJson>,
     /// Fixed fee for each order, in fen.
-    fixed_fen: Option<i64>,
+    fixed_fen: Option<Fen>,
     /// Minimum fee for an order, in fen.
-    min_fen: Option<i64>,
+    min_fen: Option<Fen>,
     /// Maximum fee for an order, in fen.
-    max_fen: Option<i64>,
+    max_fen: Option<Fen>,
     /// What a refund does with the fee of the sale. Defaults to the plan's setting.
     refund_fee: Option<Input<values::RefundFee>>,
 }
@@ -82,7 +82,7 @@ struct FeeRuleJson {
 #[schema(as = FeeTier)]
 struct FeeTierJson {
     /// Upper limit of the tier, in fen; absent for the last tier.
-    upto_fen: Option<i64>,
+    upto_fen: Option<Fen>,
     /// Its rate.
     ppm: Rate,
 }
@@ -120,7 +120,7 @@ impl FeePlanJson {
 impl FeeRuleJson {
     fn validate(&self) -> Result<FeeRule, Problem> {
         let tier = |tier: &FeeTierJson| {
-            Ok(Tier { upto: tier.upto_fen.map(Money::fen), ppm: tier.ppm.ppm("rules.tiers.ppm")? })
+            Ok(Tier { upto: tier.upto_fen.map(Fen::money), ppm: tier.ppm.ppm("rules.tiers.ppm")? })
         };
         let application = |name| field::parse_as::<values::Application>("rules.application", name);
         Ok(FeeRule {
@@ -128,9 +128,9 @@ impl FeeRuleJson {
             application: self.application.as_deref().map(application).transpose()?,
             ppm: self.ppm.as_ref().map_or(Ok(0), |rate| rate.ppm("rules.ppm"))?,
             tiers: self.tiers.iter().map(tier).collect::<Result<_, Problem>>()?,
-            fixed: self.fixed_fen.map_or(Money::ZERO, Money::fen),
-            min: self.min_fen.map_or(Money::ZERO, Money::fen),
-            max: self.max_fen.map(Money::fen),
+            fixed: self.fixed_fen.map_or(Money::ZERO, Fen::money),
+            min: self.min_fen.map_or(Money::ZERO, Fen::money),
+            max: self.max_fen.map(Fen::money),
             refund_fee: refund_fee("rules.refund_fee", self.refund_fee.as_deref())?,
         })
     }

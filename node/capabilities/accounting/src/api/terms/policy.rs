@@ -8,11 +8,11 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{AccountingPolicyDocument, CustodyAccountDocument};
 use mpss_domain::accounting::terms::{AccountingPolicy, CustodyAccount};
-use mpss_domain::{BankName, BusinessDay, Command, Money, State as ProvinceState};
+use mpss_domain::{BankName, BusinessDay, Command, State as ProvinceState};
 use mpss_http::Problem;
 use mpss_http::approval::OperationResult;
 use mpss_http::validation::{field, text};
-use mpss_values::{Day, Input};
+use mpss_values::{Day, Fen, Input};
 
 use super::{Terms, checks};
 
@@ -43,9 +43,9 @@ fn validate_policy(input: &AccountingPolicyDocument, old: &AccountingPolicy) -> 
         empty_every_open_ms: empty_every.map(|ms| field::within("empty_every_open_ms", ms, 0..=YEAR_MS)).transpose()?,
         holidays: days("holidays", &input.holidays, &old.holidays)?,
         working_days: days("working_days", &input.working_days, &old.working_days)?,
-        sp_exposure_limit: input.sp_exposure_limit_fen.map_or(old.sp_exposure_limit, Money::fen),
+        sp_exposure_limit: input.sp_exposure_limit_fen.map_or(old.sp_exposure_limit, Fen::money),
         agent_exposure_days: input.agent_exposure_days.unwrap_or(old.agent_exposure_days),
-        province_exposure_limit: input.province_exposure_limit_fen.map_or(old.province_exposure_limit, Money::fen),
+        province_exposure_limit: input.province_exposure_limit_fen.map_or(old.province_exposure_limit, Fen::money),
         positions_due: positions_due.unwrap_or(Ok(old.positions_due))?,
         custody_account: custody_account.unwrap_or_else(|| Ok(old.custody_account.clone()))?,
         additional_custody_accounts: additional.unwrap_or_else(|| Ok(old.additional_custody_accounts.clone()))?,

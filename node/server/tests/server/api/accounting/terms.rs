@@ -64,6 +64,19 @@ async fn invalid_terms_name_the_field() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn amount_beyond_the_bound_is_rejected_with_its_field() {
+    let api = TestApi::open_for_finance().await;
+    let terms =
+        |fen: i64| json!({"channel_fees": {"tolerance_fen": fen, "kinds": {"chargeback": {"fixed_fen": 1500}}}});
+    let max = mpss_domain::Money::INPUT_MAX.as_fen();
+    for fen in [i64::MAX, max + 1, -1] {
+        let field = api.execute(change("PUT", BANK, terms(fen))).await.problem(400, "wrong_type");
+        assert_eq!(field.as_deref(), Some("channel_fees.tolerance_fen"));
+    }
+    api.agree(BANK, terms(max)).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn policy_keeps_omitted_fields_and_layout_is_accepted_as_toml() {
     let api = TestApi::open_for_finance().await;
     let path = "/v1/accounting-policy";
