@@ -8,7 +8,9 @@ use mpss_domain::{Batch, CommandEnvelope, Refusal, State};
 use crate::script;
 
 /// Refusals that this crate's rules cannot produce yet, each with its intended source.
-const NOT_COVERED: [(&str, &str); 5] = [
+const NOT_COVERED: [(&str, &str); 7] = [
+    ("quarantined", "a script cannot panic; see properties/quarantine.rs"),
+    ("nothing_quarantined", "see properties/quarantine.rs"),
     ("province_not_cleared", "a province's report to the platform; see properties/nation.rs"),
     ("account_pending", "the binding of bank accounts, which wait for a confirmation"),
     ("payout_file_expired", "the download of a payout file"),
@@ -16,7 +18,7 @@ const NOT_COVERED: [(&str, &str); 5] = [
     ("top_up_not_found", "the endpoint that reads a top-up; no command refers to one"),
 ];
 
-fn run_all() -> Vec<(String, script::ScriptRun)> {
+pub(crate) fn run_all() -> Vec<(String, script::ScriptRun)> {
     let dir = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/scripts");
     let mut files: Vec<_> =
         std::fs::read_dir(dir).expect("the scripts").map(|file| file.expect("a file").path()).collect();

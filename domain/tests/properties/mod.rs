@@ -1,6 +1,7 @@
 //! Property tests: invariants that hold for any sequence of commands, one topic per file.
 
 mod accounting;
+mod any_command;
 mod awards;
 mod bank_top_ups;
 mod bill_allowance;
@@ -21,6 +22,7 @@ mod payer_funds;
 mod payment_codes;
 mod precedence;
 mod publications;
+mod quarantine;
 mod races;
 mod recharge;
 mod replay;

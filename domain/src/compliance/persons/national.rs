@@ -39,10 +39,15 @@ pub(crate) fn assign_codes(state: &mut State, command: &AssignNationalCodes) -> 
         let Some(code) = next.map(|person| person.code) else { break };
         let following = state.uncoded_persons().nth(1).map(|person| person.code);
         let rows = &mut state.compliance.persons;
-        if let Some(old) = rows.by_code.get_mut(&code).expect("just found").identity.national_code.replace(national) {
+        let identity = &mut rows.by_code.get_mut(&code).expect("just found").identity;
+        if let Some(old) = identity.national_code.take() {
             rows.by_national_code.remove(&old);
         }
-        rows.by_national_code.insert(national, code);
+        // A person whose code another one has keeps the provincial code.
+        if rows.by_national_code.get(&national).is_none() {
+            identity.national_code = Some(national);
+            rows.by_national_code.insert(national, code);
+        }
         rows.uncoded_from = following;
     }
     Outcome::Done

@@ -25,7 +25,8 @@ impl StaffCommand for TerminalTerms {
 ///
 /// # Errors
 /// In this order: [`Refusal::SpNotFound`], [`Refusal::SpSuspended`]; [`Refusal::ProductNotFound`], also for another
-/// SP's product, and [`Refusal::NotPayPerUse`]; [`Refusal::BarcodeLicenceMissing`]; [`Refusal::QuotaExceeded`].
+/// SP's product, and [`Refusal::NotPayPerUse`]; [`Refusal::BarcodeLicenceMissing`]; [`Refusal::QuotaExceeded`];
+/// [`Refusal::NameTaken`] if another till has the token.
 pub(crate) fn register_terminal(state: &mut State, terms: &TerminalTerms) -> Result<Outcome, Refusal> {
     if state.sp(terms.sp).ok_or(Refusal::SpNotFound)?.suspended {
         return Err(Refusal::SpSuspended);
@@ -40,6 +41,9 @@ pub(crate) fn register_terminal(state: &mut State, terms: &TerminalTerms) -> Res
         return Err(Refusal::BarcodeLicenceMissing);
     }
     Quota::SpTerminals.check_beside(state, state.terminals_of(terms.sp, None).count())?;
+    if matches!(terms.kind, TerminalKind::Device(digest) if state.compliance.tills.by_digest.get(&digest).is_some()) {
+        return Err(Refusal::NameTaken);
+    }
 
     // All checks have passed; nothing below may fail.
     let id: TerminalId = state.ids.issue(state.now, state.province);
