@@ -180,3 +180,18 @@ groups:
       - alert: transfer_unanswered
         expr: max by (province, object, severity) (mpss_alarm{name="transfer_unanswered"})
         annotations: {summary: 'Transfer unanswered', summary_zh: '跨省转账长期未应答', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/transfer_unanswered'}
+      - alert: task_failed
+        expr: max by (province, object, severity) (mpss_alarm{name="task_failed"})
+        annotations: {summary: 'Task failed', summary_zh: '后台任务异常退出', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/task_failed'}
+      - alert: job_failed
+        expr: max by (province, object, severity) (mpss_alarm{name="job_failed"})
+        annotations: {summary: 'Job given up', summary_zh: '后台作业多次失败，已停止', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/job_failed'}
+      - alert: quarantine
+        expr: max by (province, object, severity) (mpss_alarm{name="quarantine"})
+        annotations: {summary: 'Command or timer quarantined', summary_zh: '有指令或定时任务被隔离', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/quarantine'}
+      - alert: day_uncertified
+        expr: max by (province, object, severity) (mpss_alarm{name="day_uncertified"})
+        annotations: {summary: 'Day not certified', summary_zh: '日终轧账逾期未完成', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/day_uncertified'}
+      - alert: province_closed
+        expr: max by (province, object, severity) (mpss_alarm{name="province_closed"})
+        annotations: {summary: 'Province closed after a restore', summary_zh: '数据恢复后尚未开放业务', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/province_closed'}

@@ -356,3 +356,33 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: transfer_unanswered, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Transfer unanswered', summary_zh: '跨省转账长期未应答', runbook_url: 'https://c/alarms/runbooks/transfer_unanswered'}}]}
       - {eval_time: 3m, alertname: transfer_unanswered}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="task_failed",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="task_failed",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: task_failed, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Task failed', summary_zh: '后台任务异常退出', runbook_url: 'https://c/alarms/runbooks/task_failed'}}]}
+      - {eval_time: 3m, alertname: task_failed}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="job_failed",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="job_failed",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: job_failed, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Job given up', summary_zh: '后台作业多次失败，已停止', runbook_url: 'https://c/alarms/runbooks/job_failed'}}]}
+      - {eval_time: 3m, alertname: job_failed}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="quarantine",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="quarantine",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: quarantine, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Command or timer quarantined', summary_zh: '有指令或定时任务被隔离', runbook_url: 'https://c/alarms/runbooks/quarantine'}}]}
+      - {eval_time: 3m, alertname: quarantine}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="day_uncertified",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="day_uncertified",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: day_uncertified, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'Day not certified', summary_zh: '日终轧账逾期未完成', runbook_url: 'https://c/alarms/runbooks/day_uncertified'}}]}
+      - {eval_time: 3m, alertname: day_uncertified}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="province_closed",object="x",severity="critical"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="province_closed",object="x",severity="critical"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: province_closed, exp_alerts: [{exp_labels: {province: '44', object: x, severity: critical}, exp_annotations: {summary: 'Province closed after a restore', summary_zh: '数据恢复后尚未开放业务', runbook_url: 'https://c/alarms/runbooks/province_closed'}}]}
+      - {eval_time: 3m, alertname: province_closed}

@@ -14,9 +14,12 @@ fn after(code: AlarmCode, periods: &[u64]) -> Node {
 }
 
 #[test]
-fn single_sample_raises_only_the_alarms_of_fatal_errors() {
+fn single_sample_raises_only_the_alarms_of_fatal_errors_and_panics() {
     let raised = AlarmCode::ALL.iter().filter(|code| !after(**code, &[10, 10, 10, 60]).changes.is_empty());
-    assert_eq!(Vec::from_iter(raised.copied()), [AlarmCode::LedgerUnbalanced, AlarmCode::ReplicaDiverged]);
+    assert_eq!(
+        Vec::from_iter(raised.copied()),
+        [AlarmCode::LedgerUnbalanced, AlarmCode::ReplicaDiverged, AlarmCode::TaskFailed]
+    );
 }
 
 #[test]
