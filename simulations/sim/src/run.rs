@@ -30,6 +30,8 @@ use crate::{access, steps, stories};
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Liveness limit: the time within which everything must complete once faults stop.
 pub const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
+/// The default of `positions_due`, in ms after midnight.
+const POSITIONS_DUE_MS: u64 = 6 * 3_600_000;
 /// Timeout for all provinces to become ready at the start.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Stands in place of a clause when the simulator has failed, not the product.
@@ -95,6 +97,7 @@ async fn execute(plan: &RunPlan) -> Record {
         upgraded,
         hot_ms: plan.scenario.topology.hot_ms,
         has_phones: !plan.scenario.steps.is_empty() || plan.scenario.corporate.is_some(),
+        has_backups: schedule.iter().any(|injection| injection.kind == FaultKind::Restore),
         recorded: plan.recorded,
         echo: plan.echo,
     };
@@ -348,8 +351,15 @@ impl Runner {
         let clock = self.country.clock().clone();
         let until = clock.monotonic() + IDLE_TIMEOUT;
         let mut scrub = FinalScrub::default();
+        // If the comparison cannot repair what a restore has lost, the netting waits until `positions_due`.
+        let mut morning_at = self.country.oracles().has_rolled_back().then(|| clock.monotonic() + IDLE_TIMEOUT / 3);
         while clock.monotonic() < until && !self.country.oracles().is_violated() {
             self.poll();
+            if morning_at.take_if(|at| clock.monotonic() >= *at).is_some() {
+                let calendar = self.country.calendar();
+                calendar.advance_to(calendar.now_in(ProvinceId::NATIONAL).plus_ms(POSITIONS_DUE_MS));
+                self.country.tally().count("nettings that waited until they were due");
+            }
             if self.supervisor.is_healthy() && is_idle(&self.country) && scrub.poll(&self.country) {
                 self.country.trace().log("the system is idle");
                 self.country.tally().add("milliseconds until idle", clock.elapsed_ms() - self.healed_ms);
@@ -367,7 +377,9 @@ impl Runner {
     /// Restarts dead processes, checks their storage reports and records leader changes.
     fn poll(&mut self) {
         self.supervisor.poll();
-        check_storage_reports(&self.country);
+        if !self.country.oracles().has_rolled_back() {
+            check_storage_reports(&self.country);
+        }
         for province in &self.country.plan().provinces {
             let machine = self.country.leader(*province).unwrap_or_default();
             let code = province.to_string();

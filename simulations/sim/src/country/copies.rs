@@ -32,6 +32,7 @@ impl Country {
             number: of.number,
             is_initial_member: of.is_initial_member,
             device: of.device.copy(),
+            backup: Device::default(),
             installed_version: of.installed_version,
             running_version: of.running_version,
             clock: self.parts.clock.for_other_machine(),

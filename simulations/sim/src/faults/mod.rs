@@ -18,6 +18,7 @@ use crate::workload::{ApiSession, SimSubscriber};
 use crate::world::SeededRandom;
 
 mod all_disks;
+mod disasters;
 mod disks;
 mod external;
 mod impostors;
@@ -205,6 +206,9 @@ impl Injector {
             | FaultKind::PortedNumber
             | FaultKind::RollingUpgrade
             | FaultKind::LeadershipHandedOver => Box::pin(self.run_operator_action(&injection)).await,
+            FaultKind::TaskPanic => self.panic_in_task(&injection),
+            FaultKind::SiteLost => Box::pin(self.lose_site(&injection)).await,
+            FaultKind::Restore => Box::pin(self.restore(&injection)).await,
             FaultKind::CrashAtWork => self.crash_at_work(&injection).await,
             FaultKind::LyingProvince => self.forge_peer_requests(&injection).await,
             FaultKind::StolenCertificate => self.forge_proposals(&injection).await,

@@ -35,6 +35,10 @@ struct MachineHealth {
     copies: BTreeSet<String>,
     /// Machines that are lost or being replaced.
     lost: BTreeSet<String>,
+    /// Machines in which an essential task was made to panic, with the number of the process's exit that follows.
+    halting: BTreeSet<(String, u64)>,
+    /// Provinces that are being restored.
+    restoring: BTreeSet<ProvinceId>,
 }
 
 /// Restarts failed processes and replaces damaged machines. Cheap to clone.
@@ -55,6 +59,19 @@ impl Supervisor {
     pub(super) fn expect_disk_errors(&self, name: &str) {
         let until = self.country.clock().monotonic() + DISK_ERROR_WINDOW;
         self.health.lock().disk_errors_until.insert(name.to_owned(), until);
+    }
+
+    pub(super) fn expect_halt(&self, name: &str) {
+        self.health.lock().halting.insert((name.to_owned(), self.country.generation(name)));
+    }
+
+    /// Returns `false` if the province is being restored already, or a machine of it is being replaced.
+    pub(super) fn begin_restore(&self, province: ProvinceId) -> bool {
+        !self.has_lost(province) && self.health.lock().restoring.insert(province)
+    }
+
+    pub(super) fn end_restore(&self, province: ProvinceId) {
+        self.health.lock().restoring.remove(&province);
     }
 
     pub(super) fn expect_damage(&self, name: &str) {
@@ -139,7 +156,9 @@ impl Supervisor {
         let has_journal = |other: &String| {
             self.country.context(other).is_some_and(|node| node.replica.journal_store().health().missing_bytes == 0)
         };
+        let is_restoring = self.health.lock().restoring.contains(&province);
         others.len() >= 2
+            && !is_restoring
             && !self.has_lost(province)
             && others.iter().all(is_healthy)
             && others.iter().any(has_journal)
@@ -244,7 +263,10 @@ impl Supervisor {
             }
             let is_disk_error =
                 ["failed", "the device says", "no storage space"].iter().any(|part| reason.contains(part));
-            if !(is_disk_error && self.may_have_disk_errors(&name)) {
+            let process = (name.clone(), self.country.generation(&name));
+            if self.health.lock().halting.remove(&process) {
+                tally.count("halts after the panic of an essential task");
+            } else if !(is_disk_error && self.may_have_disk_errors(&name)) {
                 self.country.oracles().report_violation(
                     "no replica halts",
                     "invariants.md: debits equal credits after every command",

@@ -20,6 +20,10 @@ impl Property for Agreement {
         "source §10.3: both orders and payments are replicated"
     }
 
+    fn survives_rollback(&self) -> bool {
+        true
+    }
+
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         match seen {
             Observation::Applied { machine, province, entry, digest, .. } => {

@@ -60,6 +60,7 @@ mod payment_codes;
 mod rail_work;
 mod rails;
 mod recharges;
+pub(crate) mod recovery;
 mod registry;
 mod replay;
 mod reversals;
@@ -213,6 +214,11 @@ pub trait Property: Send {
     /// Returns the section of the specification that requires the property.
     fn clause(&self) -> &'static str;
 
+    /// Returns `true` if the property must also hold after a restore has lost transactions.
+    fn survives_rollback(&self) -> bool {
+        false
+    }
+
     /// Observes an event and returns the violations that it reveals.
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let _ = seen;
@@ -247,6 +253,7 @@ pub struct Oracles {
     shadows: Option<Shadows>,
     expected: Arc<Mutex<std::collections::BTreeMap<ProvinceId, ExpectedData>>>,
     is_final_check: Arc<AtomicBool>,
+    has_rolled_back: Arc<AtomicBool>,
 }
 
 /// Reports requests that reach an external system to a run's trace and oracles. The default reports nothing.
@@ -285,12 +292,16 @@ impl Oracles {
             shadows: has_cold_rows.then_some(twins),
             expected: Arc::default(),
             is_final_check: Arc::default(),
+            has_rolled_back: Arc::default(),
         }
     }
 
     /// Returns a province's shadow state during the final check, if eviction is enabled.
     pub(crate) fn final_shadow(&self, province: ProvinceId) -> Option<State> {
-        self.shadows.as_ref().filter(|_| self.is_final_check.load(Ordering::Relaxed))?.state(province)
+        self.shadows
+            .as_ref()
+            .filter(|_| self.is_final_check.load(Ordering::Relaxed) && !self.has_rolled_back())?
+            .state(province)
     }
 
     /// Calls `access` with what the disks of `province` must hold. `access` must not call the oracles.
@@ -306,6 +317,17 @@ impl Oracles {
     /// Returns `true` if injected damage has destroyed the last copy of any journal record.
     pub(crate) fn has_excused_records(&self) -> bool {
         self.expected.lock().values().any(|data| data.excused().next().is_some())
+    }
+
+    /// Drops the properties that a restore to an earlier entry breaks.
+    pub(crate) fn note_rollback(&self) {
+        self.has_rolled_back.store(true, Ordering::Relaxed);
+        self.inner.lock().properties.retain(|property| property.survives_rollback());
+    }
+
+    /// Returns `true` once a province has been restored.
+    pub(crate) fn has_rolled_back(&self) -> bool {
+        self.has_rolled_back.load(Ordering::Relaxed)
     }
 
     /// Adds a property that observes only the events from now on.
@@ -337,7 +359,7 @@ impl Oracles {
             self.expected(province, |data| data.append(province, entry.journal));
         }
         let digest = entry.state.digest();
-        let Some(twins) = self.shadows.as_ref().filter(|_| first) else {
+        let Some(twins) = self.shadows.as_ref().filter(|_| first && !self.has_rolled_back()) else {
             return self.observe_entry(machine, province, entry, digest, first);
         };
         let ShadowEntry { batch, applied, state, violations } = twins.follow(province, entry);

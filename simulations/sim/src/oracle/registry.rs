@@ -5,8 +5,8 @@ use super::{
     Property, accounting, acknowledged, after_commit, agreement, attacks, awards, balance_reads, bill_payers, bills,
     card_buyers, clearing, cold_rows, compliance, corporate, debits_at_home, delegation, deliveries, dispute_progress,
     dispute_refunds, durability, finality, forgeries, group, idempotency, late_debits, limits, log_ids, log_time,
-    milestones, money, month, one_debit, payment_codes, rail_work, rails, recharges, replay, reversals, sms, sp_work,
-    stock, storage, takeovers, ticket_checks, upp, used_products, versions, visibility,
+    milestones, money, month, one_debit, payment_codes, rail_work, rails, recharges, recovery, replay, reversals, sms,
+    sp_work, stock, storage, takeovers, ticket_checks, upp, used_products, versions, visibility,
 };
 use crate::country::Country;
 use crate::tally::Tally;
@@ -14,6 +14,9 @@ use crate::tally::Tally;
 /// Returns `true` if nothing is pending and all replicas have converged.
 #[must_use]
 pub fn is_idle(country: &Country) -> bool {
+    if country.oracles().has_rolled_back() {
+        return finality::is_done(country) && agreement::have_converged(country) && recovery::is_done(country);
+    }
     finality::is_done(country)
         && agreement::have_converged(country)
         && versions::behind(country).is_empty()
@@ -89,5 +92,6 @@ pub(crate) fn all_properties(tally: &Tally, twins: &Shadows) -> Vec<Box<dyn Prop
         Box::new(cold_rows::ColdRowsOnDisk(twins.clone())),
     ];
     all.extend(accounting::all(tally));
+    all.push(Box::new(recovery::Recovery));
     all
 }

@@ -207,11 +207,18 @@ kinds! {
     /// All replicas lose power; unsynced writes are lost or torn (strength: percent of faults that directly follow a
     /// snapshot). Needs a rule.
     PowerCut "power_cut" Province every 15_000 lasts 100..500 strength 60..60;
+    /// A supervised task of a process panics. It is restarted, or the process halts and is. Needs a rule.
+    TaskPanic "task_panic" Machine every 1_000 lasts 0..0 strength 0..0;
+    /// One of three sites is lost with its disks, in all provinces. Its machines are then replaced. Needs a rule.
+    SiteLost "site_lost" Nation every 30_000 lasts 500..8_000 strength 0..0;
+    /// A province's backup stops, and when the fault ends all its machines are lost. It is restored and opened. From
+    /// then on, only the properties that survive a rollback are checked. Needs a rule.
+    Restore "restore" Province every 40_000 lasts 500..25_000 strength 0..0;
 }
 
 impl FaultKind {
-    /// Returns `true` if the kind is injected by default. Attacks, faults that need a day cut and faults of all disks
-    /// are not.
+    /// Returns `true` if the kind is injected by default. Attacks, bugs, disasters, faults that need a day cut and faults
+    /// of all disks are not.
     #[must_use]
     pub const fn is_default(self) -> bool {
         !matches!(
@@ -226,6 +233,9 @@ impl FaultKind {
                 | Self::IndexLost
                 | Self::AllDisksFull
                 | Self::PowerCut
+                | Self::TaskPanic
+                | Self::SiteLost
+                | Self::Restore
         )
     }
 }

@@ -35,6 +35,8 @@ pub const NAMED: &[(&str, &str)] = &[
     ("slow-bank", include_str!("../../../scenarios/slow-bank.toml")),
     ("hot-sp", include_str!("../../../scenarios/hot-sp.toml")),
     ("interrupted-replacement", include_str!("../../../scenarios/interrupted-replacement.toml")),
+    ("bugs-and-sites", include_str!("../../../scenarios/bugs-and-sites.toml")),
+    ("restore", include_str!("../../../scenarios/restore.toml")),
     ("lying-province", include_str!("../../../scenarios/lying-province.toml")),
     ("stolen-certificate", include_str!("../../../scenarios/stolen-certificate.toml")),
     ("attackers", include_str!("../../../scenarios/attackers.toml")),

@@ -32,6 +32,8 @@ fn only_the_listed_built_in_scenarios_are_partly_modelled() {
             "accounting",
             "month",
             "slow-bank",
+            "bugs-and-sites",
+            "restore",
             "attackers",
             "takeover",
             "customer-service",

@@ -231,6 +231,20 @@ fn cards_and_tickets_are_covered_and_violate_no_property() {
 }
 
 #[test]
+fn panics_and_lost_sites_lose_nothing() {
+    let report = passes(&["sweep", "bugs-and-sites", "--seeds", "1..1", "--require", "nothing"]);
+    for happened in ["task_panic", "site_lost", "halts after the panic of an essential task", "days certified"] {
+        assert!(count(&report, happened) > 0, "{happened}: {report}");
+    }
+}
+
+#[test]
+fn restored_groups_certify_every_day() {
+    let report = passes(&["sweep", "restore", "--seeds", "1..2", "--require", "nothing"]);
+    assert!(count(&report, "provinces opened after a restore") > 0, "{report}");
+}
+
+#[test]
 fn accounting_is_covered_and_closes_every_day() {
     let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
     assert!(report.contains("2 seeds, 0 violations"), "{report}");

@@ -45,7 +45,7 @@ pub(super) fn is_done(country: &Country) -> bool {
 }
 
 /// Returns the state of each province that has a leader.
-fn states(country: &Country) -> Vec<(ProvinceId, State)> {
+pub(super) fn states(country: &Country) -> Vec<(ProvinceId, State)> {
     let state = |province: &ProvinceId| Some((*province, country.read(&country.leader(*province)?, State::clone)?));
     country.plan().provinces.iter().filter_map(state).collect()
 }

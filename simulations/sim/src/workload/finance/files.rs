@@ -110,7 +110,8 @@ impl FinanceWorkload {
         response: Option<ClientResponse>,
         is_right: impl Fn(&ClientResponse) -> bool,
     ) {
-        if !response.as_ref().is_some_and(is_right) {
+        // A restore may have lost the earlier upload.
+        if !response.as_ref().is_some_and(is_right) && !self.country().oracles().has_rolled_back() {
             let came =
                 response.map_or("not at all".to_owned(), |response| format!("{} {}", response.status, response.body));
             let what = format!("{}, {about}: {what} returned {came}", self.province);

@@ -53,6 +53,8 @@ impl FinanceWorkload {
                 .unwrap_or_else(|| Err((WORK, format!("the statement of {day} is not matched: {response:?}"))))
             {
                 Ok(()) => country.tally().count("statements compared"),
+                // The bank has movements that a restore has lost.
+                Err(_) if country.oracles().has_rolled_back() => {}
                 Err(((property, clause), what)) => {
                     country.oracles().report_violation(property, clause, format!("{province}: {what}"));
                 }
