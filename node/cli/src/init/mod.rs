@@ -14,7 +14,7 @@ use mpss_tls::{ProvinceKey, ServerCa};
 
 use super::arguments::{Host, InitArguments};
 use super::ca::now;
-use super::nodes_dir::{CA_FILE, NodesDir, SERVER_CA_FILE, SERVER_FILE};
+use super::nodes_dir::{CA_FILE, NodesDir, SERVER_CA_FILE, SERVER_FILE, SourceFile};
 use super::secret_files::pepper;
 use super::settings_file::{LISTENERS, SettingsFile, listeners, read_text};
 use super::{Failure, Printer, initial_staff};
@@ -29,6 +29,7 @@ const LOCAL_NODES: usize = 3;
 const STEP: u16 = 10;
 const DEFAULT_PORT: u16 = 8_080;
 const DEFAULT_PROVINCE: u8 = 44;
+const DATA_DIR: &str = "node.data_dir";
 const MONITOR_TOKEN: &str = "prometheus/monitor.token";
 
 /// The secrets of a new province, 32 random bytes each.
@@ -217,12 +218,19 @@ fn shared_settings(
     let mut file = SettingsFile::default();
     if let Some(old) = old {
         file = old.template().settings.clone();
+        let has_own_dir = |node: &SourceFile| node.settings.text(DATA_DIR) != file.text(DATA_DIR);
+        let is_assigned = arguments.hosts.is_empty() || arguments.assignments.iter().any(|(key, _)| key == DATA_DIR);
+        if old.nodes.values().any(has_own_dir) && !is_assigned {
+            return Err(Failure::usage(format!(
+                "--from: the nodes have different data directories; name the new ones with --set '{DATA_DIR}=DIR/node-{{number}}'"
+            )));
+        }
         file.values.extend(old.secrets.iter().flat_map(|secrets| secrets.settings.values.clone()));
         file.remove_initial_values();
         file.values.remove("node.site");
     } else {
         file.set("node.province", province.to_string());
-        file.set("node.data_dir", "/var/lib/mpss/data");
+        file.set(DATA_DIR, "/var/lib/mpss/data");
         for key in SECRETS {
             file.set(key, pepper());
         }
@@ -240,10 +248,9 @@ fn shared_settings(
     file.set_path("tls.dir", &dir.join(tls_dir(arguments)));
     if arguments.development {
         file.set("auth.mode", "development");
-    } else if arguments.hosts.is_empty() {
-        file.set_path("backup.dir", &dir.join("backups"));
     } else if file.text("backup.dir").is_none_or(str::is_empty) {
-        file.set("backup.dir", "/var/backups/mpss");
+        let default = if arguments.hosts.is_empty() { dir.join("backups") } else { "/var/backups/mpss".into() };
+        file.set_path("backup.dir", &default);
     }
     if let Some(backups) = &arguments.backup_dir {
         file.set_path("backup.dir", &absolute(backups)?);
@@ -277,7 +284,7 @@ fn add_nodes(arguments: &InitArguments, shared: &SettingsFile, output: &mut Outp
                 file.set(key, SocketAddr::new(first.ip(), first.port().saturating_add(STEP * index)).to_string());
             }
             let parent = if arguments.development { dir.clone() } else { dir.join("data") };
-            file.set_path("node.data_dir", &parent.join(format!("node-{number}")));
+            file.set_path(DATA_DIR, &parent.join(format!("node-{number}")));
         }
         for (key, value) in &arguments.assignments {
             file.set(key, mpss_config::typed_value(key, &value.replace("{number}", &number.to_string())));

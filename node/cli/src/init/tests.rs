@@ -153,6 +153,19 @@ fn new_machines_keep_the_secrets_and_cas_but_get_no_initial_users() {
 }
 
 #[test]
+fn new_nodes_keep_the_backup_directory_and_share_no_data_directory() {
+    let at = Workspace::new();
+    at.run("init @gd --backup-dir @kept");
+    at.run("init @local --from @gd --first-number 4");
+    assert_eq!(at.settings("local/nodes/node-4.toml").backup.dir, at.settings("gd/nodes/node-1.toml").backup.dir);
+
+    let on_hosts = format!("init @new --from @gd --first-number 4 {THREE_HOSTS}");
+    at.fails(&on_hosts, "--set 'node.data_dir=DIR/node-{number}'");
+    at.run(&format!("{on_hosts} --set node.data_dir=/data/{{number}}"));
+    assert_eq!(at.settings("new/nodes/node-5.toml").node.data_dir, std::path::Path::new("/data/5"));
+}
+
+#[test]
 fn each_node_gets_its_site_and_another_machine_inherits_none() {
     let at = Workspace::new();
     let site = |file: &str| at.settings(file).node.site;
