@@ -66,8 +66,9 @@ pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &
         .build()
         .map_err(|error| Failure::start(format!("cannot start the runtime: {error}")))?;
     let ended = runtime.block_on(serve(arguments, settings, extension, printer));
-    // Do not wait for remaining tasks, such as requests to other provinces.
-    runtime.shutdown_background();
+    // The process ends next. A shutdown would wait for requests to other provinces, and make the threads that use the
+    // runtime's timers panic, which buries a fatal error.
+    std::mem::forget(runtime);
     ended
 }
 
