@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use mpss_domain::cold::ColdPolicy;
 use mpss_domain::{Command, CommandEnvelope, LogTime, command};
+use mpss_mutants::mutant;
 use mpss_runtime::Clock;
 use tokio::sync::watch;
 
@@ -117,6 +118,7 @@ impl Timekeeper {
 
     /// Returns the time until the next timer is due.
     fn until_due(&self) -> Option<Duration> {
+        mutant!(TimekeeperPanics, panic!("planted in the timekeeper"));
         let (due, now) = {
             let state = self.shared.state.read();
             (state.next_tick()?, state.now())

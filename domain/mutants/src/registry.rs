@@ -276,5 +276,9 @@ mutants! {
         TopUpPanics "top-up-panics",
         /// Every backtest panics.
         BacktestPanics "backtest-panics",
+        /// The leader panics whenever it looks for the next timer.
+        TimekeeperPanics "timekeeper-panics",
+        /// Every evaluation of the alarms panics.
+        AlarmEvaluatorPanics "alarm-evaluator-panics",
     }
 }

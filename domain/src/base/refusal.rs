@@ -1046,7 +1046,7 @@ refusals! {
     NothingQuarantined = 14907 "nothing_quarantined" never "没有被隔离的指令或定时任务" "Nothing is quarantined.";
     /// The province is closed after a restore, and the caller's credential is from before it.
     ProvinceClosed = 14908 "province_closed" retry "数据恢复后尚未开放，仅重新邀请的人员可以操作"
-        "The province is closed after a restore. Only users who were invited again since then may act: run `mpss user recover` on a node.";
+        "The province is closed after a restore. It accepts only users who were invited again since then: run `mpss user recover` on a node.";
     /// The province is open.
     ProvinceNotClosed = 14909 "province_not_closed" never "本省已处于开放状态" "The province is open already.";
 }

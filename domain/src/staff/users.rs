@@ -195,7 +195,7 @@ pub(crate) fn recover_user(state: &mut State, command: &RecoverUser) -> Result<O
             line.checker = Some(std::mem::replace(&mut line.actor, format!("node:{first}")));
             Ok(UserChange::Invite(command.invitation))
         }
-        // A restored group may have one node, and no user can act until a node has invited one.
+        // A restored group may have one node, and accepts no user until a node has invited one.
         Some(_) if state.closed_at().is_some() => Ok(UserChange::Invite(command.invitation)),
         Some(user) => {
             put(state, command.name, StaffUser { recovery: Some((command.node, state.now)), ..user });

@@ -6,7 +6,7 @@ use mpss_cluster::backup::RestoreReport;
 pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
     let (mut lines, reached) = (restored.rolled_back, restored.position);
     lines.push(
-        "fenced: CDR file and record numbers, payout references, call serials, SP event numbers, customer codes and message ids skip ahead at the first start"
+        "fenced: log entries, CDR file and record numbers, payout references, call serials, SP event numbers, customer codes and message ids skip ahead at the first start"
             .to_owned(),
     );
     lines.push(
@@ -23,7 +23,7 @@ pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
             .to_owned(),
     );
     lines.push(
-        "closed: the province serves only staff until two users open it; once the nodes run, invite them with `mpss user recover NAME`"
+        "closed: the province serves only staff until two users open it, at least ten minutes after the old group has stopped; once the nodes run, invite them with `mpss user recover NAME`"
             .to_owned(),
     );
     lines

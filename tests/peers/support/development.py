@@ -30,7 +30,7 @@ TOKENS = [
     (r"\w+ /v1/(.*policy$|sps/.*/(prize-pool|award-files|fee-plan|payout-account|(monthly-)?statements))", "dev-finance"),
     (r"\w+ /v1/(sps|products|product-files|sp-applications|sp-documents|sp-reviews)\b", "dev-reviewer"),
     (r"\w+ /v1/cluster/(ca|reencrypt|alarm-reports|trace-contexts|service-levels)$", "dev-node-1"),
-    (r"\w+ /v1/(traces|cluster|topology|provinces|nation|go-live|number-plan|port-files|channels|alarms|statistics|service-levels)\b", "dev-operator"),
+    (r"\w+ /v1/(traces|cluster|quarantine|restore|topology|provinces|nation|go-live|number-plan|port-files|channels|alarms|statistics|service-levels)\b", "dev-operator"),
     (r"\w+ /v1/(work-orders|agent-availability)\b", "dev-service"),
     (r"GET /v1/audit", "dev-auditor"),
     (r"\w+ /v1/risk-", "dev-compliance"),

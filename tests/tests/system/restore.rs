@@ -261,6 +261,11 @@ async fn province_is_restored_from_one_backup() {
     }
 
     let _nodes = province.start("log-again");
+    until("the sign-in page explains the gate", TIMEOUT, async || {
+        let (_, page) = get(&format!("{}/operator/sign-in?lang=en", province.url)).await?;
+        if page.contains("mpss user recover") { Ok(()) } else { Err(page) }
+    })
+    .await;
     assert_eq!(province.send("stale-user", opening(), 400..500).await["code"], "province_closed");
     let refused = printed(&run(Path::new("sh"), &[&province.file("first-sale.sh")]));
     assert!(refused.contains("returned error: 503"), "{refused}");
@@ -485,7 +490,8 @@ async fn timer_that_panics_on_every_replica_is_parked_until_it_is_released() {
     let stopped =
         until("a node stops", TIMEOUT, async || nodes.iter().find(|node| !node.is_running()).ok_or("none")).await;
     let log = stopped.log();
-    assert!(log.contains("broke an invariant in the timer Unfreeze") && log.contains("restore.md#"), "{log}");
+    let last = log.lines().last().expect("a fatal error");
+    assert!(last.contains(&format!("in the timer Unfreeze({account})")) && last.contains("restore.md#"), "{log}");
     let entry = log.split_once("mpss quarantine --entry ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
     let entry: u64 = entry.expect("the command");
     let first = nodes.iter().position(|node| node.name() == stopped.name()).expect("one of them") + 1;
@@ -519,4 +525,22 @@ async fn timer_that_panics_on_every_replica_is_parked_until_it_is_released() {
     let _corrected = province.start_days_later("log-corrected", 1);
     province.send_ok("release", Request::post("/v1/quarantine/release", json!({"reason": "fixed"}))).await;
     province.wait_for(&format!("/v1/accounts/{account}"), r#""status":"active""#).await;
+}
+
+#[tokio::test]
+async fn status_names_a_task_that_keeps_panicking_while_purchases_go_on() {
+    for (bug, task) in [("timekeeper-panics", "timekeeper"), ("alarm-evaluator-panics", "alarm")] {
+        let dir = TestDir::create();
+        let directory = dir.path().join("province");
+        let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };
+        let nodes = province.start_with_mutant("log", 0, bug);
+        province.sell().await;
+        until("the alarm", TIMEOUT, async || {
+            let status = printed(&run(binary::mpss(), &["status", "--url", &province.url]));
+            let is_alarm = |line: &str| line.contains("task_failed") && line.contains(task);
+            if status.lines().any(is_alarm) { Ok(()) } else { Err(status) }
+        })
+        .await;
+        assert!(nodes.iter().all(Process::is_running));
+    }
 }

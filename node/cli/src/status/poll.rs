@@ -106,6 +106,10 @@ pub(super) async fn poll(arguments: &StatusArguments, target: &Target) -> Report
     for (url, view) in urls.into_iter().zip(views) {
         match read_status(view) {
             Ok(view) => groups.entry(view.province.clone()).or_default().push((url, view)),
+            // A member's URL has the scheme `http` even if the connection uses TLS.
+            Err(error) if target.settings.is_some() => {
+                report.errors.push(format!("{url}: {error}").replace("http://", ""));
+            }
             Err(error) => report.errors.push(format!("{url}: {error}")),
         }
     }

@@ -10,6 +10,7 @@ use mpss_alarms::{AlarmInfo, AlarmRecord, AlarmState, AlarmsResponse, NodeHealth
 use mpss_cluster::journal::JournalLoss;
 use mpss_domain::alarms::{Alarm, AlarmCode};
 use mpss_domain::{LogTime, State};
+use mpss_mutants::mutant;
 use mpss_routing::PeerCall;
 use mpss_routing::http::NoReply;
 use mpss_runtime::Supervised;
@@ -97,6 +98,7 @@ async fn run(context: Context) {
 }
 
 fn evaluate(context: &Context, health: &NodeHealth, in_state: &[Alarm]) {
+    mutant!(AlarmEvaluatorPanics, panic!("planted in the alarm evaluator"));
     let alarms = &context.alarms;
     let mut reported = alarms.reported();
     reported.retain(|alarm| health.is_leader || !alarm.code.rule().is_leader_only);

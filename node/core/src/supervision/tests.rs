@@ -80,7 +80,8 @@ async fn start(device: &Device, clock: &VirtualClock) -> (Replica, Arc<TokioSpaw
 
 #[tokio::test(start_paused = true)]
 async fn leadership_is_reported_only_after_earlier_entries_are_applied() {
-    let (device, clock) = (Device::default(), VirtualClock::default());
+    let device = Device::default();
+    let clock = VirtualClock::default();
     // With this latency, a replica leads for 10 ms before it commits the first entry of its term.
     let disk_clock = clock.clone();
     device.set_latency(Arc::new(move || disk_clock.sleep(Duration::from_millis(10))));

@@ -23,6 +23,12 @@ pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Res
     let query = |separator: char| next.map(|path| format!("{separator}{}", next_query(path))).unwrap_or_default();
     // Omits the rest of the query, which may hold the provider's authorization code.
     page.layout.other_language = format!("{SIGN_IN}?lang={}{}", request.lang.other().code(), query('&'));
+    if request.is_province_closed() {
+        page.note(request.t(
+            "数据恢复后尚未开放业务，仅重新邀请的人员可以登录。请运维人员在任一节点上执行 mpss user recover，为您生成邀请链接。",
+            "The province is closed after a restore, and accepts only users who were invited again. For an invitation, run mpss user recover on a node.",
+        ));
+    }
     let name = Field::input("name", request.t("用户名", "User name"), "autocomplete=username");
     let password =
         Field::input("password", request.t("密码", "Password"), "type=password autocomplete=current-password");

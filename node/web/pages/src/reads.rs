@@ -227,6 +227,11 @@ impl PageRequest {
         self.portal.context.replica.read(|state| query(PolicyView(state)))
     }
 
+    /// Returns `true` while the province is closed after a restore.
+    pub fn is_province_closed(&self) -> bool {
+        self.portal.context.replica.read(|state| state.closed_at().is_some())
+    }
+
     /// Returns `true` if the node is in development mode and has the staff user `name`.
     pub fn has_built_in_user(&self, name: Name) -> bool {
         let context = &self.portal.context;
