@@ -87,7 +87,8 @@ fn in_turn(state: &State, day: BusinessDay, before: DayStatus) -> Result<Option<
 }
 
 /// Returns `true` if this province was restored, and has not posted the whole lost period with `peer` since.
-pub(super) fn may_lack_entries_with(state: &State, peer: ProvinceId) -> bool {
+#[must_use]
+pub fn may_lack_entries_with(state: &State, peer: ProvinceId) -> bool {
     let posted = state.accounting.days.posted_upto.get(&peer);
     state.has_ended_before_restore(posted.copied().unwrap_or_default())
 }

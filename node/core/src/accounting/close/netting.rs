@@ -1,10 +1,10 @@
 //! Netting between provinces (省际清算, accounting 6.3). The national platform fetches every province's report and nets
 //! the positions. Each province, including the platform, then fetches and posts its own positions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mpss_domain::accounting::days::close::PostPositions;
+use mpss_domain::accounting::days::close::{PostPositions, may_lack_entries_with};
 use mpss_domain::accounting::days::netting::PositionReport;
 use mpss_domain::accounting::days::{self, DayStatus};
 use mpss_domain::{BusinessDay, Command, Money, ProvinceId, State};
@@ -15,6 +15,9 @@ use super::{Closer, Stage, StageError, StepOutcome};
 /// Minimum time that the platform retries before it excludes a province, regardless of the wall clock. After its own
 /// outage it must not treat the first failed request as a province being down.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
+/// Time for which a restored platform waits for a province that may have posted a lost netting. After it, only the
+/// pairs of that province are deferred, and may need a correction.
+const LOST_NETTING_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// Limits on a peer's report that prevent overflow: the number of rows, and the total of its fen and entry counts.
 const ROWS_MAX: usize = 16_384;
 const FIGURE_MAX: u64 = 100_000_000_000_000;
@@ -79,7 +82,8 @@ impl Stage for NetStage {
         for cut_day in day.0..closer.read(State::open_day).0 {
             self.waiting_since.entry(BusinessDay(cut_day)).or_insert_with(|| clock.monotonic());
         }
-        let has_waited = self.waiting_since.get(&day).is_some_and(|since| clock.monotonic() >= *since + GRACE_PERIOD);
+        let waited = self.waiting_since.get(&day).map(|since| clock.monotonic().saturating_sub(*since));
+        let waited = waited.unwrap_or_default();
 
         let mut provinces: Vec<_> = context.peer_urls().into_keys().collect();
         let requests = provinces.iter().map(|&province| async move {
@@ -97,7 +101,7 @@ impl Stage for NetStage {
             reports.iter().flat_map(|response| response.report.posted.iter().flatten().copied()).collect();
 
         let due = day.next().start().plus_ms(u64::from(state.accounting_policy().positions_due) * 60_000);
-        let is_due = has_waited && clock.wall_ms() >= due.0;
+        let is_due = waited >= GRACE_PERIOD && clock.wall_ms() >= due.0;
         // Until then the comparison may repair a restored province's entries one by one, which says more than a gap.
         if !is_due {
             reports.iter_mut().for_each(|response| response.report.recovered_with = None);
@@ -105,7 +109,7 @@ impl Stage for NetStage {
         let netting = net(&state, day, &provinces, reports);
         let lacks_party =
             posted.iter().any(|pair| netting.absent.contains(&pair.one) || netting.absent.contains(&pair.other));
-        if state.has_ended_before_restore(day) && (!is_complete || lacks_party) {
+        if state.has_ended_before_restore(day) && (!is_complete || lacks_party) && waited < LOST_NETTING_TIMEOUT {
             return Err(StageError::Waiting("a province that may be part of the lost netting has not reported"));
         }
         if netting.absent.is_empty() && netting.differing.is_empty() {
@@ -163,16 +167,25 @@ impl Stage for PostStage {
             return Err(StageError::InvalidResponse(ProvinceId::NATIONAL));
         }
         // An event that is repaired or answered after its amount was parked as a gap would be booked twice.
-        let is_uncompared = |(peer, ..): (ProvinceId, Money, Money)| {
-            closer.context.is_connected(peer) && !closer.compared.lock().contains(&(peer, day))
-        };
-        if closer.read(|state| state.has_ended_before_restore(day))
-            && command.positions.iter().filter_map(|pair| pair.seen_by(here)).any(is_uncompared)
-        {
+        let compared = closer.compared.lock().clone();
+        let peers = command.positions.iter().filter_map(|pair| pair.seen_by(here)).map(|(peer, ..)| peer);
+        let peers: Vec<_> = peers.filter(|peer| closer.context.is_connected(*peer)).collect();
+        if closer.read(|state| peers.iter().any(|peer| may_get_repairs(state, (*peer, day), &compared))) {
             return Err(StageError::Waiting("the comparison may still repair entries that the restore has lost"));
         }
         closer.record(Command::PostPositions(Box::new(command))).await
     }
+}
+
+/// Returns `true` if a gap with `peer` would go to suspense, although an unposted day up to `upto` is not `compared`.
+fn may_get_repairs(
+    state: &State,
+    (peer, upto): (ProvinceId, BusinessDay),
+    compared: &BTreeSet<(ProvinceId, BusinessDay)>,
+) -> bool {
+    let is_unposted = |day: &BusinessDay| *day == upto || (*day < upto && state.pair_day(peer, *day).is_some());
+    let mut unposted = state.days().map(|row| row.cut.day).filter(is_unposted);
+    may_lack_entries_with(state, peer) && unposted.any(|day| !compared.contains(&(peer, day)))
 }
 
 #[cfg(test)]
@@ -180,6 +193,26 @@ mod tests {
     use mpss_domain::accounting::clearing::PairDay;
 
     use super::*;
+
+    #[test]
+    fn day_of_the_restart_is_posted_only_after_its_comparison() {
+        let [here, peer] = [44, 51].map(|code| ProvinceId::new(code).expect("a province"));
+        let day = BusinessDay(20_000);
+        let tick = |state: &mut State, time| {
+            let batch = mpss_domain::Batch { at: time, commands: vec![Command::Tick.into()] };
+            drop(state.apply(state.index() + 1, &batch));
+        };
+        let mut state = State::new(here);
+        tick(&mut state, day.start().plus_ms(1_000));
+        let mut restored = state.clone();
+        mpss_domain::restore::fence::prepare_restore(&mut restored);
+        tick(&mut restored, day.start().plus_ms(2_000));
+        tick(&mut restored, day.next().start().plus_ms(1_000));
+        tick(&mut state, day.next().start().plus_ms(1_000));
+        assert!(may_get_repairs(&restored, (peer, day), &BTreeSet::new()));
+        assert!(!may_get_repairs(&restored, (peer, day), &[(peer, day)].into()));
+        assert!(!may_get_repairs(&state, (peer, day), &BTreeSet::new()));
+    }
 
     #[test]
     fn report_whose_rows_add_up_beyond_the_limit_is_invalid() {
