@@ -7,6 +7,7 @@ use crate::cold::evict;
 use crate::machine::hooks::fire;
 use crate::machine::prune;
 use crate::quarantine::{Step, Work};
+use crate::restore::gate;
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::Timer;
@@ -19,7 +20,13 @@ impl State {
     #[must_use]
     pub fn next_timer(&self) -> Option<LogTime> {
         let pruning = if self.quarantine.has(&Work::Pruning) { None } else { prune::prune_due(self) };
-        [first_timer(self).map(|timer| timer.due), pruning].into_iter().flatten().min()
+        let grace_end = Some(self.restore.grace_until).filter(|end| *end > self.now);
+        [first_timer(self).map(|timer| timer.due), pruning, grace_end].into_iter().flatten().min()
+    }
+
+    /// Returns `true` if `timer` does not fire although it is due.
+    pub(crate) fn is_parked(&self, timer: Timer) -> bool {
+        self.quarantine.has_timer(timer) || gate::delays_timer(self, timer)
     }
 
     /// Returns the earliest log time at which an idle province needs a log entry: for a timer, the day cut, closing a
@@ -44,7 +51,7 @@ fn first_timer(state: &State) -> Option<Timer> {
     if state.closed_at().is_some() {
         return None;
     }
-    state.timers.iter().map(|(timer, ())| *timer).find(|timer| !state.quarantine.has_timer(*timer))
+    state.timers.iter().map(|(timer, ())| *timer).find(|timer| !state.is_parked(*timer))
 }
 
 /// Fires due timers, oldest first, and prunes expired rows.

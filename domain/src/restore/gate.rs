@@ -8,12 +8,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::alarms::{Alarm, AlarmCode};
+use crate::base::ids::IssuedId;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::staff::case::{Case, StaffCommand};
 use crate::staff::{Actor, Name, Permission};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::state::timer::{Timer, TimerKind};
+
+/// Time after the opening in which SPs and provinces can still report the result of an earlier order, in ms.
+const RESULT_GRACE_MS: u64 = 3_600_000;
 
 /// Closes a state that is restored into a new group. Does nothing before the province's first entry.
 pub fn close(state: &mut State) {
@@ -45,8 +50,22 @@ pub(crate) fn open(state: &mut State, command: &OpenProvince) -> Result<Outcome,
         return Err(Refusal::ProvinceClosed);
     }
     state.restore.closed_at = None;
+    state.restore.grace_until = state.now.plus_ms(RESULT_GRACE_MS);
     state.entry.digest.feed(command);
     Ok(Outcome::Done)
+}
+
+/// Returns `true` if `timer` would decide an order whose result was lost, or could not be reported while the province
+/// was closed. Reversing it at the opening would refund goods that were delivered.
+pub(crate) fn delays_timer(state: &State, timer: Timer) -> bool {
+    state.now < state.restore.grace_until
+        && match timer.kind {
+            TimerKind::DeliveryDeadline(id) | TimerKind::ReservationExpiry(id) => {
+                state.precedes_restore(id.issued_at())
+            }
+            TimerKind::HoldTimeout(id) => state.precedes_restore(id.issued_at()),
+            _ => false,
+        }
 }
 
 /// Returns `true` if the province is open, or the user was invited after its restore.

@@ -99,6 +99,8 @@ pub(crate) struct RestoreRows {
     pub(crate) started_at: LogTime,
     /// The restore point, until two users have opened the province.
     pub(crate) closed_at: Option<LogTime>,
+    /// The end of the time after the opening in which the deadlines of earlier orders do not fire.
+    pub(crate) grace_until: LogTime,
     pub(crate) hold: Option<PayoutHold>,
     /// The holds that have ended. The bank may still execute or return a payout of their periods.
     pub(crate) released: Vec<PayoutHold>,

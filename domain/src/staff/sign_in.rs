@@ -83,6 +83,10 @@ pub(crate) fn sign_in(state: &mut State, command: &SignIn) -> Result<Outcome, Re
         if !gate::admits_user(state, command.name) {
             return Err("not invited since the restore");
         }
+        // An invitation does not replace the company account, which the lost group may have unlinked.
+        if command.result == SignInResult::Company && state.closed_at().is_some() {
+            return Err("company account while the province is closed");
+        }
         let result = consume_factor(&mut user, command);
         let has_password = command.result != SignInResult::Wrong;
         let has_password = has_password || is_planted(Mutant::StaffLockedByName);

@@ -446,7 +446,8 @@ impl Runner {
                 "alarms" => self
                     .state
                     .alarms(self.at, 86_400_000)
-                    .iter()
+                    .into_iter()
+                    .chain(self.state.uncertified_day_alarm(self.at))
                     .filter(|alarm| Some(alarm.code) == AlarmCode::from_name(key))
                     .count()
                     .to_string(),

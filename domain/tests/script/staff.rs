@@ -124,8 +124,9 @@ impl Runner {
             }
             "log-in" => {
                 let verified_at = self.state.staff_user(name).map_or(0, |user| user.sessions_from);
-                let password_check = SignInResult::Code(number(step, "code")?);
-                Command::SignIn(Box::new(SignIn { name, address: String::new(), verified_at, result: password_check }))
+                let by_company = step.get("code") == Some("company");
+                let result = if by_company { SignInResult::Company } else { SignInResult::Code(number(step, "code")?) };
+                Command::SignIn(Box::new(SignIn { name, address: String::new(), verified_at, result }))
             }
             "recover" => {
                 Command::RecoverUser(Box::new(RecoverUser { name, node: number(step, "node")?, invitation, salt: 1 }))

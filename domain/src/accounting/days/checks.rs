@@ -268,13 +268,12 @@ fn evaluate(number: u8, compared: impl IntoIterator<Item = Comparison>) -> Check
 fn overdue(state: &State, row: &Day) -> Check {
     let end = row.cut.day.next().start();
     let due = state.timers.iter().take_while(|(timer, ())| timer.due < end);
-    // A parked timer has its own alarm, and must not stop all settlements.
-    let holds =
-        due.filter(|(timer, ())| !state.quarantine.has_timer(**timer)).filter_map(|(timer, ())| match timer.kind {
-            TimerKind::HoldTimeout(id) => Some(id.to_string()),
-            TimerKind::ReservationExpiry(id) | TimerKind::PaymentTimeout(id) => Some(id.to_string()),
-            _ => None,
-        });
+    // A parked timer must not stop all settlements.
+    let holds = due.filter(|(timer, ())| !state.is_parked(**timer)).filter_map(|(timer, ())| match timer.kind {
+        TimerKind::HoldTimeout(id) => Some(id.to_string()),
+        TimerKind::ReservationExpiry(id) | TimerKind::PaymentTimeout(id) => Some(id.to_string()),
+        _ => None,
+    });
     let others = state.outbox.effects.iter().filter_map(|(_, row)| match row.effect {
         Effect::Call { call, rail } => state
             .call(call)
