@@ -98,13 +98,32 @@ impl QuarantineRows {
     pub(crate) fn has_timer(&self, timer: Timer) -> bool {
         let is_alike =
             |work: &&Work| matches!(work, Work::Timer(known) if discriminant(&known.kind) == discriminant(&timer.kind));
-        // An order must not be reversed because its delivery cannot be recorded.
-        let is_unrecorded =
-            matches!(timer.kind, TimerKind::DeliveryDeadline(_)) && self.commands_named("RecordDeliveries") > 0;
+        // An order must not be reversed because its delivery or its charge cannot be recorded.
+        let is_unrecorded = match timer.kind {
+            TimerKind::DeliveryDeadline(_) => self.commands_named("RecordDeliveries") > 0,
+            TimerKind::ReservationExpiry(_) => self.commands_named("ChargeReservation") > 0,
+            _ => false,
+        };
         is_unrecorded || self.has(&Work::Timer(timer)) || self.0.keys().filter(is_alike).count() >= WHOLE_KIND_FROM
     }
 
     pub(crate) fn has(&self, work: &Work) -> bool {
         self.0.contains_key(work)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::ids::{IssuedId, OrderId};
+
+    #[test]
+    fn deadline_is_parked_while_the_command_that_meets_it_is_quarantined() {
+        let order = OrderId::from_bits(1);
+        let timers = [TimerKind::DeliveryDeadline(order), TimerKind::ReservationExpiry(order)];
+        for (name, parked) in [("RecordDeliveries", [true, false]), ("ChargeReservation", [false, true])] {
+            let rows = QuarantineRows([(Work::Command(name.to_owned(), 1), LogTime(1))].into());
+            assert_eq!(timers.map(|kind| rows.has_timer(Timer::new(LogTime(2), kind))), parked);
+        }
     }
 }
