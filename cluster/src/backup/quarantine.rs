@@ -21,7 +21,7 @@ use crate::types::{Payload, RaftPayload};
 /// The result of [`quarantine`](super::quarantine()).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct QuarantineReport {
-    /// The work that the entry skips.
+    /// The work that the entry skips; empty if the replica lacks the entry.
     pub skipped: Vec<Quarantine>,
     /// `true` if the entry had been rewritten before, so that nothing has changed.
     pub is_repeated: bool,
@@ -48,7 +48,7 @@ pub(super) async fn quarantine(
     }
     let mut entries = log.memory.range(index.., u64::MAX);
     if log.memory.last_log_id().is_none_or(|last| last.index < index) {
-        return refuse(format!("this replica lacks entry {index}; start it, and it gets the entry from the others"));
+        return Ok(QuarantineReport { skipped: Vec::new(), is_repeated: false });
     }
     let before = Point::Entry(index.saturating_sub(1));
     let mut replay = Replay::before(&source, before).await?;

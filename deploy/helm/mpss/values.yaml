@@ -35,10 +35,16 @@ storage:
     size: 200Gi
 
 restore:
-  # Name of a backup on the backup claim, from which each pod restores its empty volume. Unset it after the restore.
+  # Name of a backup on the backup claim. Each pod restores its empty volume from the newest backup of the same group,
+  # unless `options` has --only. Unset it after the restore.
   from: ""
   # Further options of `mpss restore`, for example ["--to", "2026-12-24T23:59:00+08:00"].
   options: []
+
+quarantine:
+  # The log entry that the pods' fatal error names, which each pod quarantines before it starts. Unset it afterwards.
+  entry: 0
+  reason: ""
 
 resources:
   requests:

@@ -177,7 +177,8 @@ fn read_end(source: &Path, settings: Option<&Settings>) -> Result<LogEnd, Failur
 fn sources_of(arguments: &RestoreArguments, settings: &Settings, to: Point) -> Result<Vec<Source>, Failure> {
     let is_explicit = arguments.only || (matches!(to, Point::Entry(_)) && !arguments.from.is_empty());
     let backup_dir = (!is_explicit && !settings.backup.dir.is_empty()).then(|| Path::new(&settings.backup.dir));
-    backup_choice::list(&arguments.from, backup_dir, Some(&settings.node.province_id().to_string()))
+    let sources = backup_choice::list(&arguments.from, backup_dir, Some(&settings.node.province_id().to_string()))?;
+    if arguments.same_group { backup_choice::without_later_groups(sources) } else { Ok(sources) }
 }
 
 const fn tolerance_of(arguments: &RestoreArguments) -> Tolerance {

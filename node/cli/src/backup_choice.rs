@@ -63,6 +63,18 @@ pub(super) fn list(
     Ok(sources)
 }
 
+/// Removes the backups that a restored group has written after the group of the named sources.
+///
+/// # Errors
+/// Fails if a source cannot be listed, or no named one has a log.
+pub(super) fn without_later_groups(sources: Vec<Source>) -> Result<Vec<Source>, Failure> {
+    let entries = sources.iter().map(|source| highest_entry_in_names(&source.dir)).collect::<Result<Vec<_>, _>>()?;
+    let named = sources.iter().zip(&entries).filter(|(source, _)| source.is_named).filter_map(|(_, entry)| *entry);
+    let highest = named.max().ok_or_else(|| Failure::usage("--same-group: --from must name one backup"))?;
+    let is_kept = |entry: &Option<u64>| entry.is_some_and(|entry| entry < highest + SKIPPED_ENTRIES / 2);
+    Ok(sources.into_iter().zip(entries).filter(|(_, entry)| is_kept(entry)).map(|(source, _)| source).collect())
+}
+
 /// Returns the backups of `province` below `parent`, or `None` if it holds no backup of any province.
 fn backups_in(parent: &Path, province: Option<&str>) -> Result<Option<Vec<Source>>, Failure> {
     let mut names = match names_in(parent) {
@@ -279,6 +291,20 @@ mod tests {
         for (entry, name) in [(7, "44-2-b"), (8, "44-2-b"), (9, "data")] {
             assert_chosen(&[backups.as_slice(), &[("data", 1, entry, entry * 10)]].concat(), name);
         }
+    }
+
+    #[test]
+    fn same_group_keeps_a_newer_sibling_but_no_backup_of_the_restored_group() {
+        let parent = tempfile::tempdir().expect("a directory");
+        for (name, entry) in [("44-1-a", 100), ("44-2-a", 900), ("44-4-a", SKIPPED_ENTRIES + 900)] {
+            fs::create_dir(parent.path().join(name)).expect("created");
+            fs::write(parent.path().join(name).join(format!("log-{entry:016x}")), "").expect("written");
+        }
+        let sources = list(&[parent.path().join("44-1-a")], Some(parent.path()), Some("44"));
+        let sources = sources.and_then(without_later_groups).expect("sources");
+        let mut dirs: Vec<_> = sources.into_iter().map(|source| source.dir).collect();
+        dirs.sort();
+        assert_eq!(dirs, ["44-1-a", "44-2-a"].map(|name| parent.path().join(name)));
     }
 
     #[test]

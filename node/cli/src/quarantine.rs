@@ -43,6 +43,11 @@ pub(super) fn run(arguments: &QuarantineArguments, printer: &mut Printer) -> Res
         BackupError::Incompatible(reason) => Failure::check(reason),
         error => Failure::start(error_chain(&error)),
     })?;
+    if report.skipped.is_empty() {
+        printer.record("skipped", [""; 0]);
+        printer.conclude(format!("this replica lacks entry {entry}; start it, and it gets the entry from the others"));
+        return Ok(());
+    }
     if report.is_repeated {
         printer.line("this was done before; nothing has changed");
     } else {

@@ -167,6 +167,12 @@ def test_service_monitor_describes_a_scrape_that_works(reader):
         assert "mpss_replica_leader" in reader.cluster.run("curl", *options, f"{endpoint['scheme']}://{name}:{port}/metrics")
 
 
+def test_pods_run_the_quarantine_on_their_volumes_and_start(reader):
+    members = sorted(reader.healthy_nodes())
+    reader.follow("Get past a poisoned entry")
+    expect("the members", sorted(reader.healthy_nodes()), members)
+
+
 def test_province_is_restored_from_the_shared_claim(reader):
     reader.follow("Restore after the loss of all volumes")
     expect("the members", sorted(reader.healthy_nodes()), [5, 6, 7])

@@ -78,12 +78,20 @@ spec:
             - {name: settings, mountPath: /run/mpss}
         {{- with .Values.restore.from }}
         - name: restore
-          args: {{ concat (list "restore" "--only" "--from" (printf "/var/backups/mpss/%s" .)) $.Values.restore.options | toJson }}
+          args: {{ concat (list "restore" "--same-group" "--from" (printf "/var/backups/mpss/%s" .)) $.Values.restore.options | toJson }}
           {{- include "mpss.container" $ | nindent 10 }}
           volumeMounts:
             - {name: settings, mountPath: /run/mpss}
             - {name: data, mountPath: /var/lib/mpss}
             - {name: backup, mountPath: /var/backups/mpss}
+        {{- end }}
+        {{- with .Values.quarantine.entry }}
+        - name: quarantine
+          args: {{ list "quarantine" "--entry" (int64 . | toString) "--reason" (required "quarantine.reason is needed for the audit log" $.Values.quarantine.reason) | toJson }}
+          {{- include "mpss.container" $ | nindent 10 }}
+          volumeMounts:
+            - {name: settings, mountPath: /run/mpss}
+            - {name: data, mountPath: /var/lib/mpss}
         {{- end }}
       containers:
         - name: mpss

@@ -71,6 +71,11 @@ pub struct RestoreArguments {
     #[arg(long, requires = "from")]
     pub only: bool,
 
+    /// Ignore the backups of later groups than that of --from, so that all members choose the same source even if
+    /// some of them already run
+    #[arg(long, requires = "from")]
+    pub same_group: bool,
+
     /// Configuration of the initial member whose data directory is filled
     #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
