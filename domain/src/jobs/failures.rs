@@ -32,7 +32,7 @@ impl Job {
     }
 }
 
-/// Counts a panic of `job`. Changes nothing unless the job is pending.
+/// Counts a failure of `job`. Changes nothing unless the job is pending.
 pub(crate) fn record_failure(state: &mut State, job: &Job) -> Outcome {
     let mut failed = FailedJobs::clone(&state.failed_jobs);
     let attempts = failed.get(job).map_or(0, |known| known.attempts).saturating_add(1);
@@ -73,5 +73,26 @@ impl State {
             Alarm::new(AlarmCode::JobFailed, job.to_string(), about, failures.last_at)
         };
         failed.map(alarm).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::ids::ProvinceId;
+    use crate::number_plan::PortFileSummary;
+    use crate::number_plan::port_files::{ImportPortFile, import_port_file};
+
+    #[test]
+    fn job_has_an_alarm_from_its_third_failure_until_it_is_requested_again() {
+        let mut state = State::new(ProvinceId::NATIONAL);
+        let summary = PortFileSummary { sha256: [1; 32], blob: [2; 32], lines: 1, ports: 1, leaving: 0 };
+        import_port_file(&mut state, &ImportPortFile { summary }).expect("a valid file");
+        for alarms in [0, 0, 1] {
+            record_failure(&mut state, &Job::PortFile(1));
+            assert_eq!(state.job_alarms().len(), alarms);
+        }
+        import_port_file(&mut state, &ImportPortFile { summary }).expect("a valid file");
+        assert!(state.job_alarms().is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! The failures of the leader's jobs. A job that has panicked [`ATTEMPTS_MAX`] times is marked failed, and no leader
+//! The failures of the leader's jobs. A job that has failed [`ATTEMPTS_MAX`] times is marked failed, and no leader
 //! resumes it.
 
 pub(crate) mod failures;
@@ -49,5 +49,5 @@ pub(crate) struct JobFailures {
     last_at: LogTime,
 }
 
-/// The jobs that have panicked. A job that is no longer pending is removed at the next failure of any job.
+/// The jobs that have failed. A job that is no longer pending is removed at the next failure of any job.
 pub(crate) type FailedJobs = BTreeMap<Job, JobFailures>;

@@ -40,6 +40,7 @@ pub(crate) fn keep_last(records: &mut Vec<Record>) {
 pub(crate) fn start(context: Context) -> BoxFuture<'static, ()> {
     Box::pin(async move {
         let mut changes = Changes::of(&context);
+        let mut errors = jobs::Errors::default();
         loop {
             let next = context
                 .replica
@@ -48,11 +49,12 @@ pub(crate) fn start(context: Context) -> BoxFuture<'static, ()> {
                 changes.next().await;
                 continue;
             };
-            if let Err(error) =
-                jobs::attempt(&context, Job::PortFile(file.number), Box::pin(apply(&context, file))).await
-            {
-                tracing::warn!(file = file.number, %error, "cannot apply a port file; retrying. If it is lost, upload it again");
+            let job = Job::PortFile(file.number);
+            if let Err(error) = jobs::attempt(&context, job, Box::pin(apply(&context, file))).await {
+                errors.record(&context, job, error).await;
                 context.env.clock.sleep(RETRY).await;
+            } else {
+                errors.clear();
             }
         }
     })

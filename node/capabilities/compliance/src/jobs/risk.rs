@@ -183,9 +183,11 @@ async fn run_backtest(context: &Context, backtest: &Backtest) {
     let mut result = BacktestResult::default();
     let mut subjects = BTreeSet::new();
     let mut recorded = 0;
+    let mut errors = jobs::Errors::default();
     while context.replica.read(|state| running(state).is_some_and(|row| row.number == number)) {
         let outcome = match Box::pin(scan.step(context)).await {
             Ok(is_at_end) => {
+                errors.clear();
                 for hit in
                     scan.detector.take_hits().into_iter().filter(|hit| !hit.is_update && period.contains(&hit.at))
                 {
@@ -212,7 +214,7 @@ async fn run_backtest(context: &Context, backtest: &Backtest) {
             Err(error) => Err(error),
         };
         if let Err(error) = outcome {
-            tracing::warn!(number, %error, "cannot continue a backtest; retrying");
+            errors.record(context, Job::Backtest(number), error).await;
             context.env.clock.sleep(RETRY).await;
         }
     }

@@ -21,6 +21,7 @@ pub(super) fn start(context: Context) -> BoxFuture<'static, ()> {
 
 async fn run(context: Context) {
     let mut changes = Changes::of(&context);
+    let mut errors = jobs::Errors::default();
     loop {
         // Waiting for half of the credits makes each command decide many bills.
         let next = context.replica.read(|state| {
@@ -31,9 +32,10 @@ async fn run(context: Context) {
             && let Err(error) =
                 jobs::attempt(&context, Job::BillFile(file.number), Box::pin(propose_next(&context, &file))).await
         {
-            tracing::warn!(file = file.number, %error, "cannot decide the bills of a file; retrying");
+            errors.record(&context, Job::BillFile(file.number), error).await;
             context.env.clock.sleep(RETRY).await;
         } else {
+            errors.clear();
             changes.next().await;
         }
     }

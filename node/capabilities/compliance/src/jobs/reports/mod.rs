@@ -39,6 +39,7 @@ pub(crate) fn signing_key(context: &Context) -> Result<AccountingKey, RequestErr
 
 async fn run(context: Context) {
     let mut changes = Changes::of(&context);
+    let mut errors = jobs::Errors::default();
     loop {
         let pending: Vec<(Month, u32)> = context.replica.read(|state| {
             state.pending_reports().filter(|(month, _)| !state.has_job_failed(Job::RegulatorReport(*month))).collect()
@@ -47,13 +48,14 @@ async fn run(context: Context) {
         for (month, edition) in pending {
             let issuing = Box::pin(issue(&context, month, edition));
             if let Err(error) = jobs::attempt(&context, Job::RegulatorReport(month), issuing).await {
-                tracing::warn!(%month, edition, %error, "cannot issue the regulator's report; retrying");
+                errors.record(&context, Job::RegulatorReport(month), error).await;
                 has_failed = true;
             }
         }
         if has_failed {
             context.env.clock.sleep(RETRY).await;
         } else {
+            errors.clear();
             changes.next().await;
         }
     }

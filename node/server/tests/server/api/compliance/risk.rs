@@ -142,3 +142,20 @@ async fn backtest_that_keeps_panicking_is_marked_failed_and_not_resumed() {
     api.node.advance_time(1_000).await;
     assert_eq!(job().unwrap().failures, 3);
 }
+
+#[tokio::test(start_paused = true)]
+async fn job_that_returns_errors_for_half_an_hour_is_marked_failed() {
+    let api = TestApi::open().await;
+    let context = &api.node.context;
+    let today = context.replica.read(State::open_day);
+    let thresholds = context.replica.read(|state| state.compliance_policy().risk_thresholds());
+    let start = mpss_domain::command::StartBacktest { thresholds, from: today, to: today };
+    api.node.propose(mpss_domain::Command::StartBacktest(Box::new(start))).await;
+    let mut errors = mpss_core::jobs::Errors::default();
+    for minutes in (0..=30).step_by(5) {
+        assert_eq!(read(&api, "/v1/risk-backtests/1").await["status"], "running", "after {minutes} minutes");
+        errors.record(context, mpss_domain::jobs::Job::Backtest(1), "the journal cannot be read").await;
+        api.node.advance_time(300_000).await;
+    }
+    assert_eq!(read(&api, "/v1/risk-backtests/1").await["status"], "failed");
+}
