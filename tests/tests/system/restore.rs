@@ -529,7 +529,7 @@ async fn timer_that_panics_on_every_replica_is_parked_until_it_is_released() {
 
 #[tokio::test]
 async fn status_names_a_task_that_keeps_panicking_while_purchases_go_on() {
-    for (bug, task) in [("timekeeper-panics", "timekeeper"), ("alarm-evaluator-panics", "alarm")] {
+    for (bug, task) in [("timekeeper-panics", "timekeeper"), ("alarm-evaluator-panics", "evaluator")] {
         let dir = TestDir::create();
         let directory = dir.path().join("province");
         let province = Province { url: format!("http://{}", init_province(&directory)), dir: directory };

@@ -52,6 +52,19 @@ async fn sign_in_returns_to_the_requested_page_of_this_site_only() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn cluster_page_shows_the_tasks_of_a_node_with_the_failed_one_first() {
+    let (site, _) = site().await;
+    let _actors = site.node.actors().await;
+    let supervisor = &site.node.context.env.supervisor;
+    let task = || supervisor.tasks().into_iter().find(|task| task.name == "timekeeper").unwrap();
+    assert!(supervisor.inject_panic(task().branch, task().name));
+    mpss_test_province::eventually("the task has failed", || task().failures == 1).await;
+    let page = site.staff_user("wei").await.assert_contains("/cluster?tasks=1", &["The node stops"]).await;
+    let first_row = page.split_once("Last failure").unwrap().1.split("</tr>").nth(1).unwrap();
+    assert!(first_row.contains("timekeeper") && first_row.contains("Restarted"), "{first_row}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn cluster_page_shows_the_leader_to_operators_only() {
     let (site, _) = site().await;
     site.staff_user("wei").await.assert_contains("/cluster", &["Leader"]).await;
