@@ -126,6 +126,8 @@ impl Days<'_, '_> {
             json!({ "difference_ids": [item["difference_id"]], "resolution": "charge_sp", "note": "持卡人否认交易" });
         let proposed = self.office.send(Request::post("/v1/adjustments", body)).await?;
         self.office.approve(&proposed.body).await?;
+        // The next tick closes the chargeback's dispute. Until then, the SP's payout cannot be repeated.
+        self.office.expect("/v1/disputes", json!({ "/disputes": [] })).await?;
         self.report(MAKER, "passes the chargeback to the SP, with a checker", Some(fen(&item["item_fen"])));
 
         let profile = |rejected| {
