@@ -536,11 +536,13 @@ async fn status_names_a_task_that_keeps_panicking_while_purchases_go_on() {
         let nodes = province.start_with_mutant("log", 0, bug);
         province.sell().await;
         until("the alarm", TIMEOUT, async || {
-            let status = printed(&run(binary::mpss(), &["status", "--url", &province.url]));
-            let is_alarm = |line: &str| line.contains("task_failed") && line.contains(task);
-            if status.lines().any(is_alarm) { Ok(()) } else { Err(status) }
+            let status = run(binary::mpss(), &["status", "--url", &province.url]);
+            let is_problem = |line: &str| line.contains("a task has failed") && line.contains(task);
+            let is_reported = !status.status.success() && printed(&status).lines().any(is_problem);
+            if is_reported { Ok(()) } else { Err(printed(&status)) }
         })
         .await;
+        done(&run(binary::mpss(), &["status", "--url", &province.url, "--wait", "60"]));
         assert!(nodes.iter().all(Process::is_running));
     }
 }

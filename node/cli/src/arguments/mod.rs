@@ -96,7 +96,8 @@ pub enum Subcommand {
     ///
     /// Needs no quorum. Exits 1 if a node is unreachable or not ready, a province has no leader or lags, the books do
     /// not balance, replicas at the same log index have different states, a certificate has expired, or a node has an
-    /// unaccepted loss, unrepaired damage, a failing backup or low disk space.
+    /// unaccepted loss, unrepaired damage, a failing backup or low disk space. Without --wait, it also exits 1 if a
+    /// task has failed in the last ten minutes.
     Status(StatusArguments),
     /// Prepare a node for a stop, and wait until it is safe to stop
     ///

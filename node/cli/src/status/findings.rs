@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use mpss_client::CertificateHealth;
+use mpss_domain::alarms::AlarmCode;
 
 use super::poll::{NodeStatus, Report};
 
@@ -28,6 +29,12 @@ pub(super) fn problems(report: &Report, lag_max: u64) -> Vec<String> {
         }
     }
     problems
+}
+
+/// Returns one problem per task that has failed recently. Its node is ready, but the task's work may be undone.
+pub(super) fn failed_tasks(report: &Report) -> impl Iterator<Item = String> {
+    let alarms = report.alarms.iter().filter(|alarm| alarm.name == AlarmCode::TaskFailed.name());
+    alarms.map(|alarm| format!("a task has failed: {}", alarm.description))
 }
 
 fn node_problems(node: &NodeStatus) -> Vec<String> {

@@ -38,7 +38,11 @@ async fn watch(arguments: &StatusArguments, target: &Target, printer: &mut Print
     let mut awaited = String::new();
     loop {
         let report = Box::pin(poll::poll(arguments, target)).await;
-        let problems = findings::problems(&report, arguments.lag_max);
+        let mut problems = findings::problems(&report, arguments.lag_max);
+        // A rolling upgrade waits after each node, and must be able to install the fix for a failing task.
+        if arguments.wait.is_none() {
+            problems.extend(findings::failed_tasks(&report));
+        }
         let is_waiting = arguments.wait.is_some_and(|seconds| started.elapsed().as_secs() < seconds);
         let result = match problems.first().filter(|_| is_waiting) {
             Some(problem) => {
