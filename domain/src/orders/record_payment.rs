@@ -36,10 +36,12 @@ pub(crate) fn record(state: &mut State, &RecordPayment { order, result }: &Recor
 pub(crate) fn record_payment(state: &mut State, id: OrderId, result: Result<(), Refusal>) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
     match (order.status, result) {
+        // The debit of a local order decides it. No other province can report that.
+        _ if order.home == state.province => {}
         (OrderStatus::Paying | OrderStatus::AwaitingConfirmation, Ok(())) => {
             orders::progress::change_order(state, id, orders::paid::book_payment);
         }
-        (OrderStatus::Paying, Err(Refusal::SmsCodeNeeded)) if order.home != state.province => {
+        (OrderStatus::Paying, Err(Refusal::SmsCodeNeeded)) => {
             orders::progress::change_order(state, id, |state, order| {
                 orders::progress::end_wait(state, order);
                 orders::progress::await_remote_confirmation(state, order);
@@ -55,7 +57,7 @@ pub(crate) fn record_payment(state: &mut State, id: OrderId, result: Result<(), 
                 orders::progress::order_event(state, order, OrderEvent::Declined(refusal));
             });
         }
-        (OrderStatus::Reversing | OrderStatus::Reversed, Ok(())) if order.home != state.province => {
+        (OrderStatus::Reversing | OrderStatus::Reversed, Ok(())) => {
             let known = |event: &OrderEvent| matches!(event, OrderEvent::Paid | OrderEvent::LatePayment);
             if !order.timeline.iter().any(|entry| known(&entry.event)) {
                 orders::progress::change_order(state, id, |state, order| {
@@ -82,6 +84,9 @@ pub struct RecordHold {
 /// [`Refusal::OrderNotFound`].
 pub(crate) fn record_hold(state: &mut State, &RecordHold { order: id }: &RecordHold) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
+    if order.home == state.province {
+        return Ok(outcome_of(state, id));
+    }
     if order.status == OrderStatus::AwaitingConfirmation && state.is_reservation(id) {
         orders::progress::change_order(state, id, |state, order| {
             orders::progress::end_wait(state, order);
