@@ -155,7 +155,7 @@ async fn job_that_returns_errors_for_half_an_hour_is_marked_failed() {
     for minutes in (0..=30).step_by(5) {
         assert_eq!(read(&api, "/v1/risk-backtests/1").await["status"], "running", "after {minutes} minutes");
         errors.record(context, mpss_domain::jobs::Job::Backtest(1), "the journal cannot be read").await;
-        api.node.advance_time(300_000).await;
+        tokio::time::advance(std::time::Duration::from_secs(300)).await;
     }
     assert_eq!(read(&api, "/v1/risk-backtests/1").await["status"], "failed");
 }
