@@ -56,7 +56,7 @@ pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Resul
     printer.record("province", here.to_string());
     printer.record("others", results);
     if !open.is_empty() {
-        return Err(Failure::check(format!("clearing is open with {}", open.join(", "))));
+        return Err(Failure::check(format!("clearing is open or not compared with {}", open.join(", "))));
     }
     printer.conclude(if others.is_empty() {
         format!("province {here} is not connected to any other province")

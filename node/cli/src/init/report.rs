@@ -67,7 +67,7 @@ fn print_steps(arguments: &InitArguments, output: &Output, printer: &mut Printer
         let restore = arguments
             .from
             .is_some()
-            .then_some("sudo -u mpss mpss restore    # on the first host; it prints the command for the others");
+            .then_some("sudo -u mpss mpss restore    # first host, with --from DIR per surviving data directory; prints the others' command");
         let commands = [install].into_iter().chain(restore).chain(["sudo systemctl enable --now mpss"]);
         step("On each host:", commands.map(str::to_owned).collect());
     }

@@ -62,8 +62,11 @@ fn node_problems(node: &NodeStatus) -> Vec<String> {
 
 fn group_problems(province: &str, nodes: &[&NodeStatus], lag_max: u64) -> Vec<String> {
     let mut problems = Vec::new();
-    if nodes.iter().all(|node| node.leader.is_none()) {
-        problems.push(format!("province {province} has no leader"));
+    // A follower remembers its leader until the next election.
+    if nodes.iter().all(|node| node.leader.is_none() || (!node.healthy && lacks_majority(node, nodes))) {
+        problems.push(format!(
+            "province {province} has no leader and serves no request; start a majority of its nodes, or see docs/how-to/restore.md"
+        ));
     }
     let newest = nodes.iter().map(|node| node.committed).max().unwrap_or_default();
     let mut digests: BTreeMap<u64, &NodeStatus> = BTreeMap::new();
@@ -80,6 +83,11 @@ fn group_problems(province: &str, nodes: &[&NodeStatus], lag_max: u64) -> Vec<St
         }
     }
     problems
+}
+
+/// Returns `true` if at most half of the voters that `node` knows are among `responding`.
+fn lacks_majority(node: &NodeStatus, responding: &[&NodeStatus]) -> bool {
+    2 * responding.iter().filter(|other| node.voters.contains(&other.node)).count() <= node.voters.len()
 }
 
 /// Returns the certificate that an operator must renew first. A node renews its own.
@@ -178,7 +186,21 @@ mod tests {
             assert!(found.len() == 1 && found[0].contains(named), "{named}: {found:?}");
         }
         let nodes = [1, 2, 3].map(|number| NodeStatus { leader: None, ..node(number) }).to_vec();
-        assert_eq!(problems(&Report { nodes, ..Report::default() }, 10), ["province 44 has no leader"]);
+        let found = problems(&Report { nodes, ..Report::default() }, 10);
+        assert!(
+            found.len() == 1 && found[0].contains("44 has no leader") && found[0].contains("restore.md"),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn lone_survivor_that_remembers_its_leader_is_pointed_to_the_runbook() {
+        let survivor = NodeStatus { healthy: false, voters: vec![1, 2, 3], ..node(3) };
+        let lost = |number| NodeStatus { error: Some("refused".into()), ..node(number) };
+        for (second, is_lost) in [(lost(2), true), (node(2), false)] {
+            let report = Report { nodes: vec![lost(1), second, survivor.clone()], ..Report::default() };
+            assert_eq!(problems(&report, 10).concat().contains("restore.md"), is_lost);
+        }
     }
 
     #[test]

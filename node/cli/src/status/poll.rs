@@ -97,6 +97,7 @@ pub(super) async fn poll(arguments: &StatusArguments, target: &Target) -> Report
         // If this node is down, an initial member may still know the group.
         Some(settings) => {
             let others = settings.initial_members.values().map(|member| member.public_url.as_str());
+            let others = others.filter(|url| *url != target.url);
             [target.url.as_str()].into_iter().chain(others).collect()
         }
         None => arguments.url.iter().map(|url| url.trim_end_matches('/')).collect(),
@@ -119,7 +120,9 @@ pub(super) async fn poll(arguments: &StatusArguments, target: &Target) -> Report
     }
     if let Some(own) = report.errors.first_mut().filter(|_| target.settings.is_some()) {
         // A wrong key in tls.dir looks the same as a node that is down.
-        own.push_str("; start the node (systemctl status mpss); if it runs, see `mpss config check`");
+        own.push_str(
+            "; start the node, or read why it stopped (systemctl status mpss); if it runs, see `mpss config check`",
+        );
     }
     for (province, mut views) in groups {
         // The node that has come furthest knows the current members.

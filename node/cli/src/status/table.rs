@@ -55,7 +55,9 @@ pub(super) fn print(report: &Report, warnings: &[String], problems: &[String], p
         printer.line("");
         printer.table(&table);
     }
-    for (province, checklist) in report.go_live.iter().filter(|(_, checklist)| !checklist.missing.is_empty()) {
+    // The checklist would hide the lines that matter during an outage.
+    let is_serving = report.nodes.iter().all(|node| node.healthy && !node.closed);
+    for (province, checklist) in report.go_live.iter().filter(|(_, list)| is_serving && !list.missing.is_empty()) {
         printer.line(format!("\n  Before {province} goes live:"));
         for item in &checklist.missing {
             printer.line(format!("  - {}", item.description));
