@@ -32,13 +32,16 @@ pub struct Policy {
 }
 
 impl Policy {
+    /// The maximum of each time window, in ms: ten years.
+    pub const SPAN_MS_MAX: u64 = 10 * 366 * 86_400_000;
+
     /// Returns the maximum limits for an account kind and tier.
     #[must_use]
     pub fn limits(&self, kind: AccountKind, tier: Tier) -> &Limits {
         &self.limits[kind as usize][tier as usize]
     }
 
-    /// Returns `true` if the policy is consistent: amounts are in range, no per-payment limit exceeds its daily limit,
+    /// Returns `true` if the policy is consistent: values are in range, no per-payment limit exceeds its daily limit,
     /// the time windows nest, and the password lockout is enabled.
     #[must_use]
     pub fn is_consistent(&self) -> bool {
@@ -55,6 +58,7 @@ impl Policy {
             && self.closing_refund_max <= Money::REQUEST_MAX
             && self.password_failures_max > 0
             && self.duplicate_window_ms > 0
+            && self.retention_ms <= Self::SPAN_MS_MAX
             && self.reversal_window_ms <= self.retention_ms
             && self.duplicate_window_ms <= self.retention_ms
             && self.payment_takeover_ms <= self.payment_timeout_ms
@@ -84,5 +88,16 @@ impl Default for Policy {
             payment_timeout_ms: 30_000,
             closing_refund_max: Money::yuan(100),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn policy_with_a_retention_above_ten_years_is_inconsistent() {
+        let is_consistent = |retention_ms| Policy { retention_ms, ..Policy::default() }.is_consistent();
+        assert!(is_consistent(Policy::SPAN_MS_MAX) && !is_consistent(Policy::SPAN_MS_MAX + 1));
     }
 }

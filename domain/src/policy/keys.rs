@@ -320,15 +320,15 @@ policy_keys!(Policy {
     /// The number of wrong passwords in one day that locks the password.
     password_failures_max => 1..=100,
     /// The time after a payment in which it can be reversed, in ms. Afterwards it can only be refunded.
-    reversal_window_ms => 1..=10 * YEAR_MS,
+    reversal_window_ms => 1..=Self::SPAN_MS_MAX,
     /// The minimum time for which a repeated request gets its first response, in ms.
-    duplicate_window_ms => 1..=10 * YEAR_MS,
+    duplicate_window_ms => 1..=Self::SPAN_MS_MAX,
     /// The time for which final orders, payments and transfers are kept, in ms.
-    retention_ms => 1..=10 * YEAR_MS,
+    retention_ms => 1..=Self::SPAN_MS_MAX,
     /// The time without a payment result after which the leader takes over the order, in ms.
-    payment_takeover_ms => 1..=10 * YEAR_MS,
+    payment_takeover_ms => 1..=Self::SPAN_MS_MAX,
     /// The time without a payment result after which the order is reversed, in ms.
-    payment_timeout_ms => 1..=10 * YEAR_MS,
+    payment_timeout_ms => 1..=Self::SPAN_MS_MAX,
     /// The maximum of one subscriber's closing refunds within 30 days. Zero disables them.
     closing_refund_max => Money::ZERO..=Money::REQUEST_MAX,
     /// The limits of this account kind and real-name tier. Subscribers may set lower ones.

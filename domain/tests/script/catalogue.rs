@@ -13,7 +13,7 @@
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Command, LogTime, SpId, command};
+use mpss_domain::{Command, LogTime, ProvinceId, SpId, command};
 
 use super::step::{ScriptStep, duration_ms, scope};
 use super::{Runner, START};
@@ -64,8 +64,10 @@ impl Runner {
         })
     }
 
+    /// Returns the SP with this name, or else an unknown one: of the platform if the name ends in `@00`.
     pub(super) fn sp(&self, name: &str) -> SpId {
-        let unknown = SpId::issue(LogTime(START.0 - 1), self.state.province(), 1);
+        let province = if name.ends_with("@00") { ProvinceId::NATIONAL } else { self.state.province() };
+        let unknown = SpId::issue(LogTime(START.0 - 1), province, 1);
         self.sps.get(name).copied().unwrap_or(unknown)
     }
 }

@@ -14,7 +14,7 @@ use crate::accounting::reconciliation::their_line::{Finding, FoundDifference};
 use crate::accounting::reconciliation::{MatchResult, Run, RunPostings, import};
 use crate::accounting::{Counterparty, alarms, posting};
 use crate::alarms::AlarmCode;
-use crate::base::ids::{AnyId, CallId, DifferenceId, OrderId, RunId};
+use crate::base::ids::{AnyId, CallId, DifferenceId, OrderId, RailName, RunId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::corporate::differences;
@@ -156,7 +156,13 @@ fn differs(state: &mut State, run: &Run, found: &FoundDifference, parks: bool) -
 
 /// Fills in the details of the order or call that a difference concerns.
 fn about(state: &State, mut row: Difference, id: Option<AnyId>) -> Difference {
-    if let Some(call) = id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)) {
+    // A call to another party must not redirect this party's correction to that party's account.
+    let is_theirs = |rail| match rail {
+        RailName::Custody => row.counterparty.is_custody(),
+        rail => Counterparty::of_rail(rail) == row.counterparty,
+    };
+    let call = id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id));
+    if let Some(call) = call.filter(|call| is_theirs(call.rail)) {
         let subject = state.purpose_of(call).0;
         row.account = Some(LedgerAccount::clearing(call.rail));
         return suspense::with_call(

@@ -71,7 +71,9 @@ pub(crate) fn open_work_order(state: &mut State, command: &OpenWorkOrder) -> Res
         own @ Some(Customer::Subscriber(msisdn)) if WorkOrderKind::OF_SUBSCRIBERS.contains(&kind) => {
             (own, Some(msisdn), None)
         }
-        own @ Some(Customer::Merchant(sp)) if WorkOrderKind::OF_MERCHANTS.contains(&kind) => (own, None, Some(sp)),
+        own @ Some(Customer::Merchant(sp)) if WorkOrderKind::OF_MERCHANTS.contains(&kind) => {
+            (own, None, Some(state.sp(sp).ok_or(Refusal::SpNotFound)?.id))
+        }
         Some(_) => return Err(Refusal::NotPermitted),
         None if is_delegated && !asks_sp => return Err(Refusal::NotPermitted),
         None if kind == WorkOrderKind::Merchant => {

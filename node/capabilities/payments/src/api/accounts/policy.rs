@@ -21,7 +21,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// The maximum of a time window: ten years, in ms.
-pub(crate) const SPAN_MS_MAX: u64 = 10 * 366 * 86_400_000;
+pub(crate) const SPAN_MS_MAX: u64 = Policy::SPAN_MS_MAX;
 
 fn show_limits(limits: &Limits) -> LimitsDocument {
     LimitsDocument {
