@@ -63,8 +63,9 @@ impl Property for Recovery {
             if rest.country.oracles().has_rolled_back() {
                 let deferred = state.pair_days().filter(|(_, day, _)| *day < state.open_day());
                 let deferred = deferred.filter(|(.., sums)| sums.due_to != sums.due_from);
-                violations
-                    .extend(deferred.map(|(peer, day, _)| format!("{province} has not settled {day} with {peer}")));
+                violations.extend(
+                    deferred.map(|(peer, day, sums)| format!("{province} has not settled {day} with {peer}: {sums:?}")),
+                );
                 violations.extend(state.check_all().err().map(|what| format!("{province}: {what}")));
             }
         }
