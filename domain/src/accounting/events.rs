@@ -239,6 +239,8 @@ pub(crate) fn order_booked(state: &mut State, order: &Order) {
 pub(crate) fn on_capture_response(state: &mut State, order: &Order) {
     let is_in_use = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
     if is_in_use && provinces::clear_in_flight(state, AnyId::of(order.payment)) {
+        // As for a reversal, a response without a day is from a home province that has lost the payment.
+        state.entry.notes.days.purchase.get_or_insert(state.accounting.days.open.day);
         provinces::record_purchase(state, order);
     }
 }
@@ -264,6 +266,9 @@ pub(crate) fn on_reversal_response(state: &mut State, order: &Order) {
         }
         provinces::record_purchase(state, order);
     }
+    // A home province that has lost the payment in a restore has no entry, and names no day. The comparison can repair
+    // our entry only if it has one.
+    state.entry.notes.days.event.get_or_insert(state.accounting.days.open.day);
     let (reversal, _) = order.reversal().expect("a reversed order has a reversal request");
     provinces::record_return(state, order, ClearingKind::Reversal, AnyId::of(reversal), order.amount);
 }

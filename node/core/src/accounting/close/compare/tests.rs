@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use mpss_domain::accounting::notes::{ClearingDays, Note};
 use mpss_domain::base::ids::{AnyId, IssuedId};
-use mpss_domain::{Money, Scope, command};
+use mpss_domain::{Money, OrderId, Scope, command};
 use mpss_routing::peer::PeerApi;
 use mpss_routing::wire::{self, PeerResponse, PeerResult};
 use mpss_routing::{Dispatch, DispatchOptions, PeerCall, PeerError, PeerReply, PeerTransport};
@@ -76,6 +76,13 @@ fn closer(node: &TestNode, peer: Arc<FakePeer>) -> Closer {
     }
 }
 
+async fn record_payment(node: &TestNode, order: OrderId, day: BusinessDay) {
+    let command = Command::RecordPayment(command::RecordPayment { order, result: Ok(()) });
+    let note = Note::Days(ClearingDays { purchase: Some(day), event: None });
+    let origin = mpss_domain::Origin::Province { note: Some(Box::new(note)), evidence: None };
+    node.context.replica.propose(mpss_domain::CommandEnvelope { request: None, origin, command }).await.unwrap();
+}
+
 #[tokio::test(start_paused = true)]
 async fn one_sided_entries_are_repaired_once_within_three_requests() {
     let node = TestNode::start().await;
@@ -83,10 +90,7 @@ async fn one_sided_entries_are_repaired_once_within_three_requests() {
     let (product, mut ours) = (node.product(Scope::Roaming).await, Vec::new());
     for _ in 0..3 {
         let order = node.order(node.paying_order(product).await);
-        let command = Command::RecordPayment(command::RecordPayment { order: order.id, result: Ok(()) });
-        let note = Note::Days(ClearingDays { purchase: Some(day), event: None });
-        let origin = mpss_domain::Origin::Province { note: Some(Box::new(note)), evidence: None };
-        node.context.replica.propose(mpss_domain::CommandEnvelope { request: None, origin, command }).await.unwrap();
+        record_payment(&node, order.id, day).await;
         ours.push(Event { kind: ClearingKind::Purchase, id: AnyId::of(order.payment), amount: order.amount });
     }
     node.advance_time(86_400_000).await;
@@ -124,6 +128,35 @@ async fn one_sided_entries_are_repaired_once_within_three_requests() {
     parked.insert((theirs(2).id.to_string(), Class::TheirsOnly));
     assert_eq!(compare().await.0, parked, "a payment captured by the peer is not reversed");
     assert_eq!(closer.read(|state| (state.suspense_items().count(), state.check_all())), (3, Ok(())));
+}
+
+#[tokio::test(start_paused = true)]
+async fn reversal_or_capture_of_a_payment_that_the_home_has_lost_is_repaired() {
+    for is_held in [false, true] {
+        let node = TestNode::start().await;
+        let day = node.context.replica.read(State::open_day);
+        let order = node.order(node.paying_order(node.product(Scope::Roaming).await).await);
+        let (id, peer) = (order.id, Arc::new(FakePeer::default()));
+        let delivery = Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(id, is_held)] });
+        if is_held {
+            node.propose(Command::RecordHold(command::RecordHold { order: id })).await;
+            node.propose(delivery).await;
+            node.propose(Command::RecordCapture(command::RecordCapture { order: id })).await;
+        } else {
+            record_payment(&node, id, day).await;
+            peer.lines.lock().push(Event {
+                kind: ClearingKind::Purchase,
+                id: AnyId::of(order.payment),
+                amount: order.amount,
+            });
+            node.propose(delivery).await;
+            node.propose(Command::RecordReversal(command::RecordReversal { order: id })).await;
+        }
+        node.advance_time(86_400_000).await;
+        let closer = closer(&node, peer);
+        Peer::default().catch_up(&closer, sichuan()).await.unwrap();
+        assert_eq!(closer.read(|state| (state.suspense_items().count(), state.check_all())), (1, Ok(())), "{is_held}");
+    }
 }
 
 #[test]
