@@ -5,6 +5,7 @@ use std::time::Duration;
 use mpss_cluster::backup::{self, BackupError, BackupOptions, Point, Tolerance};
 use mpss_core::context::{Context, replica_options};
 use mpss_domain::ProvinceId;
+use mpss_runtime::Clock;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::{Env, with_cipher};
 
@@ -40,7 +41,9 @@ impl Country {
         else {
             return Ok(None);
         };
-        if node.replica.backup_status().is_none_or(|status| status.age.is_none()) {
+        // The copy in the first second of a run has an empty log.
+        let age = node.replica.backup_status().and_then(|status| status.age);
+        if age.is_none_or(|age| self.clock().monotonic().saturating_sub(age).as_secs() == 0) {
             return Ok(None);
         }
         let cipher = node.env.disk.cipher();
