@@ -307,7 +307,8 @@ def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation
     province.wait_for_routes()
     # The new group's first log entry has ended all sessions and invalidated the current one-time codes.
     province.sessions, province.used_steps = {}, dict.fromkeys(USERS, current_step() + 1)
-    expect("a request of the app while the province is closed", province.public.request("GET /v1/catalogue", province.app).status, 503)
+    closed = province.public.request_once("GET", "/v1/catalogue", None, {"authorization": f"Bearer {province.app}"})
+    expect("a request of the app while the province is closed", (closed.status, "closed after a restore" in str(closed.body)), (503, True))
     for name in ("mei", "bao"):
         province.used_steps[name] = 0
         province.enrol(name, re.search(r"https://\S+", province.run(f"user recover {name} --config {province.config(4)}")[0])[0])
