@@ -165,7 +165,10 @@ impl Property for SmsDelivery {
 
     fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
         let (mut unmatched, mut missing) = (self.delivered.clone(), Vec::new());
-        for (id, sms) in self.queued.iter().filter(|(id, _)| !rest.country.smsc().model.has(id)) {
+        let mut queued: Vec<_> = self.queued.iter().filter(|(id, _)| !rest.country.smsc().model.has(id)).collect();
+        // An abandoned SMS must not take the delivery of a later one with the same text.
+        queued.sort_by_key(|(id, _)| self.abandoned.contains(*id));
+        for (id, sms) in queued {
             match unmatched.get_mut(sms) {
                 Some(deliveries) if *deliveries > 0 => *deliveries -= 1,
                 _ if self.abandoned.contains(id) => {}
