@@ -206,7 +206,7 @@ def is_non_schema_error(problem, case):
     code, field = problem.get("code"), problem.get("field")
     if code == "wrong_type":
         # JSON Schema treats 2.0 as an integer, but the API does not.
-        whole = str(problem.get("detail")).startswith(("expected u", "expected i")) or str(field).endswith("ppm")
+        whole = str(problem.get("detail")).startswith(("expected u", "expected i", "expected an integer")) or str(field).endswith("ppm")
         return whole and has_fraction(case.body)
     if case.path.endswith("/members/{msisdn}") and code in ("duplicate_field", "invalid_amount"):
         # A coverage rule names each fee item once, and its amounts are more than zero.
