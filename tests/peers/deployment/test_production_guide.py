@@ -303,8 +303,8 @@ class Reader(transcript.Reader):
         self.enrol(name, re.search(r"https://\S+/operator/enrol\S+", self.screen)[0])
 
     def do_open_province(self, url, maker, checker):
-        page = self.submit(self.console(maker, url), "/operator/operations?lang=en")
-        self.request_and_approve(url, maker, checker, link_to("Open the province", page).partition("?")[0], reason="all is repeated")
+        page = self.submit(self.console(maker, url), "/operations?lang=en")
+        self.request_and_approve(url, maker, checker, link_to("Open the province[^<]*", page).partition("?")[0], reason="all is repeated")
 
     def do_power_off(self, *names):
         for name in names:
@@ -366,7 +366,8 @@ def follow(guide, packages):
     print(f"first sale: {commands} commands, {seconds:.0f} s; whole guide: {reader.commands} commands, {time.monotonic() - reader.started:.0f} s")
     assert any("Started mpss.service" in line for line in journals)
     # systemd restarts a node that crashes or misses its watchdog, which the guide's commands might not notice.
-    assert [line for line in journals if re.search(r" ERROR |Failed with result", line)] == []
+    # Each recovery of a user is a security alarm.
+    assert [line for line in journals if re.search(r" ERROR |Failed with result", line) and 'alarm="user_recovered"' not in line] == []
 
 
 @pytest.mark.parametrize(("guide", "limit", "claim"), [(GUIDE, 10, "in ten commands"), (NATIONAL_GUIDE, 30, "in {} commands")], ids=["province", "nation"])
