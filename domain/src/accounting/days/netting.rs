@@ -102,7 +102,7 @@ impl State {
                 // A netting that a province has posted stays, although this platform has lost it.
                 let posted = one_report.posted_with(other).or_else(|| other_report.posted_with(one));
                 if let Some(posted) = posted.filter(|_| self.has_ended_before_restore(day)) {
-                    // Without positions, the lost netting has deferred whatever entries the pair has.
+                    // Without positions, the lost netting has deferred all entries of the pair.
                     let is_deferred = posted.is_empty() && !days.is_empty();
                     if !is_deferred
                         && one_report.accepts(other, &ours, &posted)

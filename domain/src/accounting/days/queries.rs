@@ -10,7 +10,7 @@ use crate::state::State;
 const CERTIFICATE_GRACE_MINUTES: u64 = 120;
 
 impl State {
-    /// Returns an alarm for the oldest day that should be certified at `now` and is not, whatever the cause.
+    /// Returns an alarm for the oldest day that should be certified at `now` and is not, for any reason.
     #[must_use]
     pub fn uncertified_day_alarm(&self, now: LogTime) -> Option<Alarm> {
         let Day { cut, status, .. } = self.first_day_before(DayStatus::Certified)?;

@@ -136,7 +136,8 @@ async fn reversal_or_capture_of_a_payment_that_the_home_has_lost_is_repaired() {
         let node = TestNode::start().await;
         let day = node.context.replica.read(State::open_day);
         let order = node.order(node.paying_order(node.product(Scope::Roaming).await).await);
-        let (id, peer) = (order.id, Arc::new(FakePeer::default()));
+        let id = order.id;
+        let peer = Arc::new(FakePeer::default());
         let delivery = Command::RecordDeliveries(command::RecordDeliveries { responses: vec![(id, is_held)] });
         if is_held {
             node.propose(Command::RecordHold(command::RecordHold { order: id })).await;
