@@ -8,7 +8,7 @@ use mpss_tests::fixture::TestDir;
 use serde_json::Value;
 
 fn bench(dir: &Path, arguments: &str) -> Output {
-    let tiny = "bench --only node-down --accounts 200 --sps 2 --connections 16 --seconds 2 --roaming-percent 0";
+    let tiny = "bench --only node-down --accounts 1000 --sps 2 --connections 16 --seconds 4";
     let arguments = tiny.split(' ').chain(arguments.split(' '));
     Command::new(binary::mpss()).current_dir(dir).args(arguments).output().expect("mpss starts")
 }
@@ -21,7 +21,6 @@ fn unusable_argument_is_rejected_before_any_measurement() {
         ("--data-dir used", "--data-dir used: not empty"),
         ("--json missing/a.json", "--json missing/a.json: name a file"),
         ("--html used", "--html used: name a file"),
-        ("--purchases 1", "--purchases: use at least 2000"),
         ("--scale-accounts 2000", "--scale-accounts: use at least 10000"),
     ] {
         let output = bench(dir.path(), arguments);
@@ -32,13 +31,21 @@ fn unusable_argument_is_rejected_before_any_measurement() {
 
 #[test]
 #[ignore = "full tier: runs the benchmark"]
-fn leader_gets_half_of_the_connections_while_a_follower_is_down() {
+fn mix_has_every_kind_of_request_and_leader_gets_half_of_the_connections_while_a_follower_is_down() {
     let dir = TestDir::create();
     let settings = "--set replication.election_min_ms=3000 --set replication.election_max_ms=4000";
-    let output = bench(dir.path(), &format!("--json a.json --data-dir data {settings}"));
+    let output = bench(dir.path(), &format!("--json a.json --data-dir data --days 2 --day-requests 200 {settings}"));
     assert!(output.status.success(), "{output:?}");
     let read = |name| std::fs::read_to_string(dir.path().join(name)).expect("the file exists");
     let report: Value = serde_json::from_str(&read("a.json")).expect("JSON");
+    let mut kinds = std::collections::BTreeSet::new();
+    for measured in report["measured"].as_array().expect("measurements") {
+        kinds.extend(measured["by_kind"].as_object().expect("counts").keys().map(String::as_str));
+    }
+    let expected =
+        ["UPP wallet", "card", "national", "phone bill", "refund", "roaming", "top-up", "wallet", "wrong password"];
+    assert_eq!(kinds, expected.into());
+    assert_eq!(report["days"].as_array().map(Vec::len), Some(2));
     let down = &report["measured"][1];
     assert_eq!(down["connections"][down["leader"].as_str().expect("a leader")], 8, "{down}");
     for name in ["data/province/44-1.toml", "mpss-bench.html"] {

@@ -1,5 +1,5 @@
-//! A minimal HTTPS client for our own nodes: one connection, one request in flight, and requests that are patched in
-//! place instead of rebuilt. The load generator shares the machine with the nodes, so it must use little CPU.
+//! A minimal HTTPS client for our own nodes: one connection with one request in flight. The load generator shares the
+//! machine with the nodes, so it must use little CPU.
 
 use std::io;
 use std::net::SocketAddr;
@@ -30,15 +30,11 @@ pub(super) fn client_tls(root: &Path) -> Result<Arc<ClientConfig>, Failure> {
     roots.add_parsable_certificates([
         certificate.map_err(|error| Failure::start(format!("{}: {error}", root.display())))?
     ]);
-    Ok(trusting(roots))
-}
-
-fn trusting(roots: RootCertStore) -> Arc<ClientConfig> {
     let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
     let builder = builder.with_safe_default_protocol_versions().expect("the provider supports the default versions");
     let mut config = builder.with_root_certificates(roots).with_no_client_auth();
     config.resumption = rustls::client::Resumption::disabled();
-    Arc::new(config)
+    Ok(Arc::new(config))
 }
 
 /// A listener of a node, and the bearer token for it.
@@ -56,12 +52,23 @@ impl Endpoint {
         format!("{}.mpss.internal", self.province)
     }
 
-    /// Returns the request line and the headers that every request has.
+    /// Returns the value of the header `Host`.
+    pub(super) fn authority(&self) -> String {
+        format!("{}:{}", self.host(), self.address.port())
+    }
+
+    /// Returns the request line and the headers that every request with a token has.
     fn head(&self, method: &str, path: &str) -> String {
-        let host = self.host();
-        let port = self.address.port();
-        let token = &self.token;
-        format!("{method} {path} HTTP/1.1\r\nhost: {host}:{port}\r\nauthorization: Bearer {token}\r\n")
+        format!("{method} {path} HTTP/1.1\r\nhost: {}\r\nauthorization: Bearer {}\r\n", self.authority(), self.token)
+    }
+
+    /// Returns a complete `POST` request with an idempotency key and a JSON body.
+    pub(super) fn post(&self, path: &str, key: u64, body: &str) -> String {
+        let head = self.head("POST", path);
+        let length = body.len();
+        format!(
+            "{head}content-type: application/json\r\ncontent-length: {length}\r\nidempotency-key: {key:016}\r\n\r\n{body}"
+        )
     }
 
     /// Returns a complete `GET` request.
@@ -80,7 +87,7 @@ pub(super) struct Connection {
 pub(super) struct RawResponse<'a> {
     pub(super) status: u16,
     pub(super) retry_after: Option<Duration>,
-    pub(super) body: &'a [u8],
+    pub(super) body: &'a str,
 }
 
 impl Connection {
@@ -107,7 +114,8 @@ impl Connection {
         while self.buffer.len() < end {
             self.read_more().await?;
         }
-        Ok(RawResponse { status: head.status, retry_after: head.retry_after, body: &self.buffer[head.bytes..end] })
+        let body = std::str::from_utf8(&self.buffer[head.bytes..end]).map_err(io::Error::other)?;
+        Ok(RawResponse { status: head.status, retry_after: head.retry_after, body })
     }
 
     async fn read_more(&mut self) -> io::Result<()> {
@@ -157,77 +165,17 @@ fn decimal(digits: &[u8]) -> Option<usize> {
     std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
-/// A request template with fixed-width slots for keys, buyers and products.
-pub(super) struct PurchaseRequest {
-    bytes: Vec<u8>,
-    /// The offsets of each purchase's key, buyer and product.
-    offsets: Vec<[usize; 3]>,
-}
-
-/// Number of digits of an idempotency key.
-const KEY_DIGITS: usize = 16;
-const MSISDN_DIGITS: usize = 11;
 /// Length of a product or order id.
 pub(super) const ID_BYTES: usize = 27;
 
-impl PurchaseRequest {
-    /// Creates a template for purchases of one item: a single one, or a batch of this many.
-    pub(super) fn new(endpoint: &Endpoint, password: &str, batch: Option<usize>) -> Self {
-        let location = endpoint.province;
-        let [key, msisdn, product] =
-            [("#", KEY_DIGITS), ("$", MSISDN_DIGITS), ("%", ID_BYTES)].map(|(mark, bytes)| mark.repeat(bytes));
-        let order = format!(
-            "{{\"msisdn\":\"{msisdn}\",\"product_id\":\"{product}\",\"quantity\":1,\"account_kind\":\"virtual\",\
-             \"payment_password\":\"{password}\",\"channel\":\"app\",\"location\":\"{location}\"}}"
-        );
-        let (path, more, body) = match batch {
-            None => ("/v1/orders", key.clone(), order),
-            Some(lines) => {
-                let lines = vec![format!("{{\"request_id\":\"{key}\",\"body\":{order}}}"); lines];
-                ("/v1/order-batches", "bench".to_owned(), format!("{{\"requests\":[{}]}}", lines.join(",")))
-            }
-        };
-        let text = format!(
-            "{}content-type: application/json\r\ncontent-length: {}\r\nidempotency-key: {more}\r\n\r\n{body}",
-            endpoint.head("POST", path),
-            body.len()
-        );
-        let [keys, buyers, products] =
-            [&key, &msisdn, &product].map(|mark| text.match_indices(mark.as_str()).map(|(at, _)| at));
-        let offsets = keys.zip(buyers).zip(products).map(|((key, buyer), product)| [key, buyer, product]).collect();
-        Self { bytes: text.into_bytes(), offsets }
-    }
-
-    /// Returns the number of purchases in the request.
-    pub(super) const fn purchases(&self) -> usize {
-        self.offsets.len()
-    }
-
-    /// Returns the request with consecutive keys from `first_key`, and the buyer and product that `of` returns for
-    /// each.
-    pub(super) fn patched<'a>(&mut self, first_key: u64, of: impl Fn(u64) -> (u64, &'a [u8; ID_BYTES])) -> &[u8] {
-        for (key, &[key_at, msisdn_at, product_at]) in (first_key..).zip(&self.offsets) {
-            let (msisdn, product) = of(key);
-            write_digits(&mut self.bytes[key_at..key_at + KEY_DIGITS], key);
-            write_digits(&mut self.bytes[msisdn_at..msisdn_at + MSISDN_DIGITS], msisdn);
-            self.bytes[product_at..product_at + ID_BYTES].copy_from_slice(product);
-        }
-        &self.bytes
-    }
-}
-
-fn write_digits(place: &mut [u8], mut value: u64) {
-    for digit in place.iter_mut().rev() {
-        *digit = b'0' + u8::try_from(value % 10).expect("a digit");
-        value /= 10;
-    }
-}
-
 /// Returns the order ids in a response body.
-pub(super) fn orders_of(body: &[u8]) -> impl Iterator<Item = [u8; ID_BYTES]> {
-    const FIELD: &[u8] = b"\"order_id\":\"";
-    let named = body.windows(FIELD.len() + ID_BYTES).filter_map(|window| window.strip_prefix(FIELD));
-    named.filter_map(|id| id.try_into().ok())
+pub(super) fn orders_of(body: &str) -> impl Iterator<Item = [u8; ID_BYTES]> {
+    values_of(body, "\"order_id\":\"").filter_map(|id| id.as_bytes().try_into().ok())
+}
+
+/// Returns the strings in a JSON text that follow `start`, which is a field's name up to its value's quotation mark.
+pub(super) fn values_of<'a>(body: &'a str, start: &'a str) -> impl Iterator<Item = &'a str> {
+    body.split(start).skip(1).filter_map(|rest| Some(rest.split_once('"')?.0))
 }
 
 #[cfg(test)]
@@ -246,22 +194,8 @@ mod tests {
     }
 
     #[test]
-    fn patched_request_is_well_formed() {
-        let tls = trusting(RootCertStore::empty());
-        let (address, province) = ("127.0.0.1:80".parse().expect("an address"), ProvinceId::NATIONAL);
-        let mut request = PurchaseRequest::new(&Endpoint { address, province, token: "t".into(), tls }, "482913", None);
-        let product = *b"G20260101120000000-44-00001";
-        let text = String::from_utf8(request.patched(77, |_| (18_912_345_678, &product)).to_vec()).expect("ASCII");
-        let (head, body) = text.split_once("\r\n\r\n").expect("a head and a body");
-        assert!(head.contains("idempotency-key: 0000000000000077"), "{head}");
-        assert!(head.contains(&format!("content-length: {}", body.len())), "{head}");
-        let body: serde_json::Value = serde_json::from_str(body).expect("JSON");
-        assert_eq!(
-            (&body["msisdn"], &body["product_id"]),
-            (&"18912345678".into(), &"G20260101120000000-44-00001".into())
-        );
-        let order = orders_of(b"{\"order_id\":\"O20260101120000000-44-00001\"}").next();
-        assert_eq!(order, Some(*b"O20260101120000000-44-00001"));
-        assert_eq!(orders_of(b"{\"order_id\":\"O2026\"}").next(), None);
+    fn only_whole_order_ids_are_found() {
+        let body = r#"[{"order_id":"O2026"},{"order_id":"O20260101120000000-44-00001"}]"#;
+        assert_eq!(orders_of(body).collect::<Vec<_>>(), [*b"O20260101120000000-44-00001"]);
     }
 }

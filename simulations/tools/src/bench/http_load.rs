@@ -1,18 +1,18 @@
-//! HTTP load generator. Each connection has one request in flight. A purchase without a response, or with a refusal
-//! for overload, is retried with the same idempotency key, and its latency runs from the first attempt. Every other
-//! response is counted by name.
+//! HTTP load generator. Each connection has one request in flight. A request without a response, or with a refusal
+//! for overload, is retried with the same idempotency key, and its latency runs from the first attempt. Every
+//! unexpected response is counted by name.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use futures::{StreamExt, TryStreamExt};
 use hdrhistogram::Histogram;
-use mpss_domain::Msisdn;
 
-use super::http1::{Connection, Endpoint, ID_BYTES, PurchaseRequest, orders_of};
+use super::http1::{Connection, Endpoint, ID_BYTES, orders_of, values_of};
 use super::latency::{Latency, Second, new_histogram};
-use super::proposer::{PASSWORD, RunResult, micros, millis, scattered};
+use super::mix::{Kind, Requests};
+use super::proposer::{RunResult, micros, millis};
 use crate::command_line::Failure;
 
 /// Backoff before a retry that ignores `Retry-After`.
@@ -23,6 +23,14 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(120);
 const ATTEMPTS_MAX: Duration = Duration::from_secs(240);
 /// Number of connections that are opened concurrently.
 const CONCURRENT_HANDSHAKES: usize = 32;
+/// Age at which an order is refunded. By then it has usually been delivered and evicted.
+const REFUND_AFTER: Duration = Duration::from_secs(3);
+/// Interval at which an idle connection of the SP looks for an order to refund.
+const REFUND_INTERVAL: Duration = Duration::from_millis(20);
+/// The name under which refunds are counted.
+pub(super) const REFUND: &str = "refund";
+/// The errors after which money may have moved.
+pub(super) const UNKNOWN: [&str; 3] = ["timed_out", "no_response", "order_paying"];
 
 /// When purchases are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,67 +46,54 @@ pub(super) enum Pace {
     Flood(u64),
 }
 
-/// The subscribers who buy.
-#[derive(Debug, Default)]
-pub(super) struct Buyers {
-    pub(super) local: Vec<Msisdn>,
-    /// Subscribers of another province.
-    pub(super) visitors: Vec<Msisdn>,
-    /// The visitors' share of the purchases.
-    pub(super) roaming_percent: u64,
+/// A connection that is reopened after a failure.
+struct Link {
+    endpoint: Endpoint,
+    open: Option<Connection>,
 }
 
-impl Buyers {
-    /// Returns `true` if a visitor makes the purchase with this key. Such purchases are evenly spaced.
-    const fn is_roaming(&self, key: u64) -> bool {
-        key * self.roaming_percent % 100 < self.roaming_percent
-    }
-
-    /// Returns the buyer of the purchase with this key.
-    fn of(&self, key: u64) -> Msisdn {
-        let buyers = if self.is_roaming(key) { &self.visitors } else { &self.local };
-        buyers[usize::try_from(scattered(key)).unwrap_or_default() % buyers.len()]
-    }
+/// The connections of the buyers' channel, and those of the SP that refunds.
+pub(super) struct Pool {
+    channel: Vec<Link>,
+    sp: Vec<Link>,
 }
-
-/// Connections to the public API. One that fails is reopened.
-pub(super) struct Pool(Vec<(Endpoint, Option<Connection>)>);
 
 impl Pool {
-    /// Opens one connection to each endpoint, so that no handshake falls into a measurement.
-    pub(super) async fn open(endpoints: Vec<Endpoint>) -> Result<Self, Failure> {
-        let opened = futures::stream::iter(endpoints).map(|endpoint| async move {
+    /// Opens one connection to each endpoint of the channel, so that its handshakes precede the measurement.
+    pub(super) async fn open(channel: Vec<Endpoint>, sp: Vec<Endpoint>) -> Result<Self, Failure> {
+        let opened = futures::stream::iter(channel).map(|endpoint| async move {
             let mut connection = Connection::open(&endpoint).await?;
             // A node closes a new connection that sends no request.
             connection.send(endpoint.get("/healthz").as_bytes()).await?;
-            Ok((endpoint, Some(connection)))
+            Ok(Link { endpoint, open: Some(connection) })
         });
         let opened: std::io::Result<_> = opened.buffer_unordered(CONCURRENT_HANDSHAKES).try_collect().await;
-        opened
-            .map(Self)
-            .map_err(|error| Failure::check(format!("a connection was not opened (see ulimit -n): {error}")))
+        let channel =
+            opened.map_err(|error| Failure::check(format!("a connection was not opened (see ulimit -n): {error}")))?;
+        Ok(Self { channel, sp: sp.into_iter().map(|endpoint| Link { endpoint, open: None }).collect() })
     }
 
-    /// Returns the number of connections to `address`.
+    /// Returns the number of the channel's connections to `address`.
     pub(super) fn count(&self, address: std::net::SocketAddr) -> usize {
-        self.0.iter().filter(|(endpoint, _)| endpoint.address == address).count()
+        self.channel.iter().filter(|link| link.endpoint.address == address).count()
     }
 }
 
+/// The orders that await their refund, each with the time at which it is due. They outlast a workload.
+pub(super) type DueRefunds = RefCell<VecDeque<(Instant, [u8; ID_BYTES])>>;
+
 /// A purchase workload.
 pub(super) struct HttpLoad<'a> {
-    pub(super) buyers: &'a Buyers,
-    /// Products, chosen round-robin.
-    pub(super) products: &'a [[u8; ID_BYTES]],
-    pub(super) roaming_products: &'a [[u8; ID_BYTES]],
+    pub(super) requests: Requests<'a>,
+    pub(super) refunds: &'a DueRefunds,
     /// Number of purchases per batch request; `None` for single purchases.
-    pub(super) batch: Option<usize>,
+    pub(super) batch: Option<u64>,
     pub(super) pace: Pace,
     pub(super) warm_up: Duration,
     pub(super) run: Duration,
-    /// Number of purchases after which the run ends early.
-    pub(super) purchases_max: u64,
-    /// The first idempotency key; each purchase uses the next.
+    /// Number of buyers' requests after which the run ends early.
+    pub(super) requests_max: u64,
+    /// The first idempotency key; each request uses the next.
     pub(super) first_key: u64,
     /// Called with the send time and the latency of each acknowledged purchase.
     pub(super) each: &'a dyn Fn(Instant, Duration),
@@ -119,9 +114,11 @@ struct Run<'a> {
     counts_from: Instant,
     ends: Instant,
     tally: RefCell<Tally>,
+    is_over: Cell<bool>,
 }
 
 struct Tally {
+    by_kind: BTreeMap<&'static str, u64>,
     sent: u64,
     counted: u64,
     latency: Histogram<u64>,
@@ -131,33 +128,39 @@ struct Tally {
     orders: Vec<[u8; ID_BYTES]>,
 }
 
-/// Runs a workload and returns when every purchase has ended.
+/// Runs a workload and returns when every request has ended.
 pub(super) async fn buy(pool: &mut Pool, load: &HttpLoad<'_>) -> HttpLoadResult {
-    let (seconds, errors, orders) = Default::default();
-    let tally = RefCell::new(Tally { sent: 0, counted: 0, latency: new_histogram(), seconds, errors, orders });
+    let (by_kind, seconds, errors, orders) = Default::default();
+    let tally = RefCell::new(Tally { by_kind, sent: 0, counted: 0, latency: new_histogram(), seconds, errors, orders });
     let counts_from = Instant::now() + load.warm_up;
-    let run = Run { load, counts_from, ends: counts_from + load.run, tally };
+    let run = Run { load, counts_from, ends: counts_from + load.run, tally, is_over: Cell::new(false) };
     // One thread, so that no memory is shared between cores.
-    futures::future::join_all(pool.0.iter_mut().map(|(endpoint, open)| run.connection(endpoint, open))).await;
-    let Tally { counted, latency, seconds, errors, orders, .. } = run.tally.into_inner();
+    let buyers = async {
+        futures::future::join_all(pool.channel.iter_mut().map(|link| run.buy(link))).await;
+        run.is_over.set(true);
+    };
+    tokio::join!(buyers, futures::future::join_all(pool.sp.iter_mut().map(|link| run.refund(link))));
+    let Tally { by_kind, counted, latency, seconds, errors, orders, .. } = run.tally.into_inner();
     let done = RunResult {
         acknowledged: orders.len() as u64,
         counted,
         counted_ms: millis(load.run),
         latency: Latency::of(&latency),
+        by_kind: by_kind.into_iter().map(|(kind, count)| (kind.to_owned(), count)).collect(),
         errors,
-        orders: Vec::new(),
     };
     HttpLoadResult { done, orders, seconds: seconds.into_iter().map(Second::of).collect() }
 }
 
 impl Run<'_> {
-    async fn connection(&self, endpoint: &Endpoint, open: &mut Option<Connection>) {
+    /// Sends buyers' requests over one connection until the run ends.
+    async fn buy(&self, link: &mut Link) {
         let load = self.load;
-        let mut request = PurchaseRequest::new(endpoint, PASSWORD, load.batch);
-        let (purchases, started) = (request.purchases(), self.counts_from - load.warm_up);
+        let size = load.batch.unwrap_or(1);
+        let started = self.counts_from - load.warm_up;
         loop {
-            let (before, now) = (self.tally.borrow().sent, Instant::now());
+            let before = self.tally.borrow().sent;
+            let now = Instant::now();
             let due = match load.pace {
                 Pace::Open(rate) | Pace::Flood(rate) => {
                     started + Duration::from_micros(before * 1_000_000 / rate.max(1))
@@ -165,27 +168,60 @@ impl Run<'_> {
                 Pace::Closed | Pace::BackingOff => now,
             };
             let is_cut_off = matches!(load.pace, Pace::Flood(_)) && now >= self.ends;
-            if due >= self.ends || is_cut_off || before >= load.purchases_max {
+            if due >= self.ends || is_cut_off || before >= load.requests_max {
                 return;
             }
-            self.tally.borrow_mut().sent += purchases as u64;
+            self.tally.borrow_mut().sent += size;
             if due > now {
                 tokio::time::sleep_until(due.into()).await;
             }
-            let bytes = request.patched(load.first_key + before, |key| {
-                let products = if load.buyers.is_roaming(key) { load.roaming_products } else { load.products };
-                let product = &products[usize::try_from(key).unwrap_or_default() % products.len()];
-                (load.buyers.of(key).number(), product)
-            });
-            let Some(orders) = self.send_with_retries(endpoint, open, bytes, purchases).await else { continue };
-            (load.each)(due, due.elapsed());
-            if load.pace != Pace::BackingOff {
-                self.record(due);
+            let key = load.first_key + before;
+            let request = |endpoint: &Endpoint| match load.batch {
+                Some(lines) => load.requests.batch(endpoint, key..key + lines),
+                None => load.requests.single(endpoint, key),
+            };
+            let Some((status, body)) = self.send_with_retries(link, request).await else { continue };
+            let kind = load.requests.mix.kind(key);
+            match orders_in(kind, status, &body) {
+                Ok(orders) => self.count(key, due, orders),
+                Err(name) => self.error(name),
             }
-            let mut tally = self.tally.borrow_mut();
-            tally.orders.extend(orders);
-            if (self.counts_from..=self.ends).contains(&Instant::now()) {
-                tally.counted += purchases as u64;
+        }
+    }
+
+    /// Counts a request that has had the expected response.
+    fn count(&self, key: u64, due: Instant, orders: Vec<[u8; ID_BYTES]>) {
+        let load = self.load;
+        let mix = load.requests.mix;
+        *self.tally.borrow_mut().by_kind.entry(mix.kind(key).name()).or_default() += load.batch.unwrap_or(1);
+        let Some(first) = orders.first() else { return };
+        let now = Instant::now();
+        if mix.is_refunded(key) {
+            load.refunds.borrow_mut().push_back((now + REFUND_AFTER, *first));
+        }
+        (load.each)(due, due.elapsed());
+        if load.pace != Pace::BackingOff {
+            self.record(due);
+        }
+        let mut tally = self.tally.borrow_mut();
+        if (self.counts_from..=self.ends).contains(&now) {
+            tally.counted += orders.len() as u64;
+        }
+        tally.orders.extend(orders);
+    }
+
+    /// Sends the refunds that are due over one connection, until the buyers have finished.
+    async fn refund(&self, link: &mut Link) {
+        while !self.is_over.get() {
+            let due = self.load.refunds.borrow_mut().pop_front_if(|(due, _)| *due <= Instant::now());
+            let Some((_, order)) = due else {
+                tokio::time::sleep(REFUND_INTERVAL).await;
+                continue;
+            };
+            match self.send_with_retries(link, |endpoint| self.load.requests.shop.refund(endpoint, &order)).await {
+                Some((201, _)) => *self.tally.borrow_mut().by_kind.entry(REFUND).or_default() += 1,
+                Some((status, body)) => self.error(format!("refund_{}", problem_name(status, &body))),
+                None => {}
             }
         }
     }
@@ -204,42 +240,36 @@ impl Run<'_> {
         *self.tally.borrow_mut().errors.entry(name).or_default() += 1;
     }
 
-    /// Retries a request until all its purchases are acknowledged. Returns `None` if it is rejected or times out.
-    async fn send_with_retries(
-        &self,
-        endpoint: &Endpoint,
-        open: &mut Option<Connection>,
-        request: &[u8],
-        purchases: usize,
-    ) -> Option<Vec<[u8; ID_BYTES]>> {
-        let (abandon, backs_off) = (Instant::now() + ATTEMPTS_MAX, self.load.pace == Pace::BackingOff);
+    /// Retries a request while that is safe, and returns the final status and body; `None` after a timeout.
+    async fn send_with_retries(&self, link: &mut Link, request: impl Fn(&Endpoint) -> String) -> Option<(u16, String)> {
+        let abandon = Instant::now() + ATTEMPTS_MAX;
+        let backs_off = self.load.pace == Pace::BackingOff;
         while Instant::now() < abandon {
             let attempt = async {
-                let mut connection = match open.take() {
+                let mut connection = match link.open.take() {
                     Some(connection) => connection,
-                    None => Connection::open(endpoint).await?,
+                    None => Connection::open(&link.endpoint).await?,
                 };
-                let response = connection.send(request).await?;
-                let orders: Vec<_> = orders_of(response.body).take(purchases).collect();
-                let answer = (response.status, response.retry_after, orders);
-                *open = Some(connection);
+                let response = connection.send(request(&link.endpoint).as_bytes()).await?;
+                let answer = (response.status, response.retry_after, response.body.to_owned());
+                link.open = Some(connection);
                 Ok::<_, std::io::Error>(answer)
             };
-            let (sent, mut pause) = (Instant::now(), RETRY_DELAY);
+            let sent = Instant::now();
+            let mut pause = RETRY_DELAY;
             let outcome = tokio::time::timeout(ATTEMPT_TIMEOUT, attempt).await;
             if backs_off {
                 self.record(sent);
             }
             match outcome {
-                Ok(Ok((200 | 201, _, orders))) if orders.len() == purchases => return Some(orders),
-                Ok(Ok((200, ..))) => self.error("batch_incomplete".to_owned()),
-                Ok(Ok((status, retry_after, _))) => {
-                    self.error(format!("http_{status}"));
-                    if !matches!(status, 429 | 503 | 504) {
-                        return None;
-                    }
+                Ok(Ok((status @ (429 | 503 | 504), retry_after, body))) => {
+                    self.error(problem_name(status, &body));
                     pause = retry_after.filter(|_| backs_off).unwrap_or(pause);
                 }
+                Ok(Ok((200, _, body))) if self.load.batch != Some(orders_of(&body).count() as u64) => {
+                    self.error("batch_incomplete".to_owned());
+                }
+                Ok(Ok((status, _, body))) => return Some((status, body)),
                 Ok(Err(error)) => self.error(format!("connection_{:?}", error.kind()).to_lowercase()),
                 Err(_) => self.error("attempt_timed_out".to_owned()),
             }
@@ -248,6 +278,28 @@ impl Run<'_> {
         self.error("timed_out".to_owned());
         None
     }
+}
+
+/// Returns the paid orders in the response to a request of this `kind`.
+///
+/// # Errors
+/// The name of a response that such a request should not get.
+fn orders_in(kind: Kind, status: u16, body: &str) -> Result<Vec<[u8; ID_BYTES]>, String> {
+    match (kind, status) {
+        (Kind::TopUp, 202) => Ok(Vec::new()),
+        (Kind::Mistyped, _) if code_of(body) == Some("wrong_password") => Ok(Vec::new()),
+        (Kind::TopUp | Kind::Mistyped, _) | (_, 202..) => Err(problem_name(status, body)),
+        (_, 201) if !is_paid(body) => Err(format!("order_{}", status_of(body))),
+        _ => Ok(orders_of(body).collect()),
+    }
+}
+
+fn code_of(problem: &str) -> Option<&str> {
+    values_of(problem, "\"code\":\"").next()
+}
+
+fn problem_name(status: u16, problem: &str) -> String {
+    format!("{status}_{}", code_of(problem).unwrap_or("unexpected"))
 }
 
 /// Reads every order with one connection per endpoint, and returns the number that are missing or not paid.
@@ -270,11 +322,13 @@ pub(super) async fn missing(endpoints: &[Endpoint], orders: &[[u8; ID_BYTES]]) -
     Ok(counts.into_iter().sum())
 }
 
-/// Returns `true` if the order is paid. The benchmark reverses no orders.
-fn is_paid(body: &[u8]) -> bool {
-    [&b"\"status\":\"paid\""[..], b"\"status\":\"delivering\"", b"\"status\":\"delivered\""]
-        .iter()
-        .any(|status| body.windows(status.len()).any(|window| window == *status))
+fn status_of(order: &str) -> &str {
+    values_of(order, "\"status\":\"").next().unwrap_or_default()
+}
+
+/// Returns `true` if the order has been paid. The benchmark reverses no orders.
+fn is_paid(order: &str) -> bool {
+    matches!(status_of(order), "paid" | "delivering" | "delivered" | "refunded")
 }
 
 #[cfg(test)]
@@ -282,11 +336,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn visitors_make_their_share_of_the_purchases() {
-        let [local, visitor] = ["18912345678", "18987654321"].map(|number| number.parse().expect("a number"));
-        for roaming_percent in [0, 10, 37, 100] {
-            let buyers = Buyers { local: vec![local], visitors: vec![visitor], roaming_percent };
-            assert_eq!((0..100).filter(|key| buyers.of(*key) == visitor).count() as u64, roaming_percent);
+    fn only_a_paid_order_counts_as_a_purchase() {
+        let order = |status| format!(r#"{{"order_id":"O20260101120000000-44-00001","status":"{status}"}}"#);
+        let refusal = r#"{"code":"wrong_password","order_id":"O20260101120000000-44-00001"}"#.to_owned();
+        for (kind, status, body, expected) in [
+            (Kind::Card, 201, order("delivering"), Ok(1)),
+            (Kind::Card, 201, order("paying"), Err("order_paying")),
+            (Kind::Wallet, 422, refusal.clone(), Err("422_wrong_password")),
+            (Kind::Mistyped, 422, refusal, Ok(0)),
+            (Kind::Mistyped, 201, order("delivering"), Err("201_unexpected")),
+        ] {
+            let orders = orders_in(kind, status, &body);
+            assert_eq!(orders.map(|orders| orders.len()), expected.map_err(str::to_owned), "{kind:?} {body}");
         }
     }
 }

@@ -6,11 +6,11 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
-use serde_json::json;
 
-use super::http_load::{self, Buyers, HttpLoad, Pace};
+use super::http_load::{self, HttpLoad, Pace};
 use super::latency::{Latency, figure, ms, new_histogram, ratio};
 use super::measure::{Bench, numbers};
+use super::mix::{Buyers, WALLET};
 use super::processes::Province;
 use super::proposer::{micros, millis};
 use super::reconcile::AcknowledgedPurchases;
@@ -29,8 +29,8 @@ const BEFORE: Duration = Duration::from_secs(10);
 /// Figures of a province with many accounts.
 #[derive(Debug, Clone, Copy, Default, Serialize)]
 pub(super) struct ManyAccounts {
-    /// The busiest node's CPU time per purchase, in percent of that with few accounts: over HTTP and at the proposer.
-    cost_percent: [u64; 2],
+    /// The busiest node's CPU time per purchase, in percent of that with few accounts.
+    cost_percent: u64,
     /// Latency of an open loop at half the peak rate: before a snapshot and during it.
     latency: [Latency; 2],
 }
@@ -44,39 +44,34 @@ pub(super) async fn measure(
 ) -> Result<ManyAccounts, Failure> {
     let small = Province::start(arguments, dir, arguments.replicas).await?;
     let [many, few] = [province, &small].map(|province| Bench { arguments, province });
-    province.connect_smpp(&[], &[]).await?;
-    province.set_smsc_delay(arguments.smsc_delay_ms);
-    let buyers =
-        [Buyers { local: numbers(province, accounts), ..Buyers::default() }, few.load(FEW_ACCOUNTS, printer).await?];
+    let few_buyers = few.open_accounts(FEW_ACCOUNTS, 0, printer).await?;
+    let buyers = [Buyers { with_wallet: numbers(province, accounts), ..Buyers::default() }, few_buyers];
+    many.connect_partners().await?;
+    few.connect_partners().await?;
     let shops = [shop::open(province, arguments.sps).await?, shop::open(&small, arguments.sps).await?];
     let mut proof = AcknowledgedPurchases::default();
     let mut rounds = Vec::new();
     let mut rates = Vec::new();
     for round in 0..ROUNDS {
-        let mut costs = [[0; 2]; 2];
+        let mut costs = [0; 2];
         // Alternate the order, so that a machine that slows down favours neither side.
         for side in [round % 2, 1 - round % 2].map(|side| side as usize) {
             let bench = [&many, &few][side];
             let shop = &shops[side];
             let buyers = &buyers[side];
             bench.wait_until_idle().await?;
-            let url = bench.measure_http("", arguments.connections, &bench.workload(buyers, shop), &mut proof).await?;
-            let proposer = bench.measure_proposer(shop, buyers.local.len() as u64, 10 + round, &mut proof).await?;
-            let [over_http, at_proposer] = [url.busiest_ns, proposer.busiest_ns].map(|ns| ratio(ns, 1_000));
-            let accounts = figure(buyers.local.len() as u64);
-            printer.line(format!(
-                "  {accounts} accounts: {over_http} µs on the busiest node over HTTP, {at_proposer} at the proposer"
-            ));
-            (costs[0][side], costs[1][side]) = (url.busiest_ns, proposer.busiest_ns);
-            rates.push(url.sustained_per_second);
+            let load = bench.workload(WALLET, buyers, shop);
+            let measured = bench.measure_http("", arguments.connections, &load, &mut proof).await?;
+            let accounts = figure(buyers.with_wallet.len() as u64);
+            printer
+                .line(format!("  {accounts} accounts: {} µs on the busiest node", ratio(measured.busiest_ns, 1_000)));
+            costs[side] = measured.busiest_ns;
+            rates.push(measured.sustained_per_second);
         }
-        rounds.push(costs.map(|[many, few]| many * 100 / few.max(1)));
+        rounds.push(costs[0] * 100 / costs[1].max(1));
     }
-    let cost_percent = [0, 1].map(|place| median(&mut rounds, |round| round[place])[place]);
-    let [url, proposer] = cost_percent;
-    printer.line(format!(
-        "  with many accounts a purchase takes {url} % of the time over HTTP, {proposer} % at the proposer"
-    ));
+    let cost_percent = median(&mut rounds, |percent| *percent);
+    printer.line(format!("  with many accounts a purchase takes {cost_percent} % of the time"));
     small.cluster.stop();
     let (rate, mut latencies) = (median(&mut rates, |rate| *rate) / 2, Vec::new());
     for _ in 0..SNAPSHOTS {
@@ -100,8 +95,10 @@ async fn during_snapshot(
     rate: u64,
     printer: &mut Printer,
 ) -> Result<[Latency; 2], Failure> {
-    let (mut pool, warm_up) =
-        (bench.connect(bench.arguments.connections).await?, Duration::from_secs(bench.arguments.warm_up_seconds));
+    let (mut pool, warm_up) = (
+        bench.connect(bench.arguments.connections, WALLET).await?,
+        Duration::from_secs(bench.arguments.warm_up_seconds),
+    );
     let (started, windows) = (Cell::new(None), [(); 2].map(|()| RefCell::new(new_histogram())));
     let counts_from = Instant::now() + warm_up;
     let each = |sent: Instant, took: Duration| {
@@ -110,17 +107,16 @@ async fn during_snapshot(
             windows[usize::from(is_beside)].borrow_mut().saturating_record(micros(took));
         }
     };
-    let request = HttpLoad { pace: Pace::Open(rate), run: SNAPSHOT_MAX, each: &each, ..bench.workload(buyers, shop) };
+    let request =
+        HttpLoad { pace: Pace::Open(rate), run: SNAPSHOT_MAX, each: &each, ..bench.workload(WALLET, buyers, shop) };
     let snapshot = async {
         tokio::time::sleep(warm_up + BEFORE).await;
         started.set(Some(Instant::now()));
-        bench.query_leader::<serde_json::Value>("/bench/snapshot", &json!({})).await
+        bench.province.snapshot(bench.province.leader().await?).await
     };
     tokio::select! {
         biased;
-        outcome = snapshot => if let Some(error) = outcome?["error"].as_str() {
-            return Err(Failure::check(format!("no snapshot: {error}")));
-        },
+        outcome = snapshot => outcome.map(drop)?,
         _ = http_load::buy(&mut pool, &request) => return Err(Failure::check("the snapshot takes more than an hour")),
     }
     let took = figure(started.get().map_or(0, |started| millis(started.elapsed())));

@@ -3,23 +3,35 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use mpss_client::compliance::policy::{self, PolicyFileRequest};
 use mpss_domain::Msisdn;
+use mpss_partners::upp_accounts::VirtualAccount;
 use mpss_routing::{national_plan, subscribers_of};
 use serde::Serialize;
 
-use super::http_load::{self, Buyers, HttpLoad, HttpLoadResult, Pace, Pool};
+use super::http_load::{self, HttpLoad, HttpLoadResult, Pace, Pool};
+use super::http1::Endpoint;
 use super::latency::{Second, figure, per_second};
+use super::mix::{Buyers, Mix, Requests};
 use super::processes::{Province, bench_url};
-use super::proposer::{Load, Purchases, Rows, RunResult, millis};
+use super::proposer::{Load, Loaded, Rows, RunResult, millis};
 use super::reconcile::AcknowledgedPurchases;
-use super::shop::Shop;
+use super::shop::{self, Shop};
 use super::spikes::Spike;
+use super::subscribers::{has_card, has_upp_wallet};
 use super::usage::{Usage, UsageDelta};
 use super::watch::Watch;
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 /// Opening balance of each account, in fen; enough for all purchases of the benchmark.
 const BALANCE: i64 = 500_000;
+/// The rules of the mix.
+const POLICY: &str = include_str!("../../../../config/policies/payment-institution.toml");
+/// The quotas that one bank and one SP would exceed with a whole province's traffic.
+const QUOTAS: &str = "[quotas]\nbank_bindings_daily = 100_000_000\nsp_requests_daily = 100_000_000\n";
+/// Number of the province's subscribers for each visitor, and of the buyers' connections for each of the SP's.
+const SUBSCRIBERS_PER_VISITOR: u64 = 10;
+const CONNECTIONS_PER_REFUNDER: usize = 16;
 /// Time after the last response at which the SMSC stops delaying, so that a backlog does not hold up the benchmark.
 pub(super) const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 /// Timeout for a province to become idle.
@@ -28,7 +40,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The counter of the quorum rounds for linearizable reads.
 const READ_INDEX_ROUNDS: &str = "mpss_read_index_rounds_total";
 
-/// One measurement. Its CPU times run until all SMS, receipts, webhooks and closed CDR files are complete.
+/// One measurement. Its CPU times run until all SMS, receipts, webhooks, closed CDR files and evictions are complete.
+/// They are divided by the purchases alone, which thus bear the cost of top-ups, refunds and wrong passwords.
 #[derive(Debug, Serialize)]
 pub(super) struct Measurement {
     pub(super) name: String,
@@ -38,14 +51,12 @@ pub(super) struct Measurement {
     pub(super) leader: String,
     /// Number of connections to each node.
     pub(super) connections: BTreeMap<String, usize>,
+    /// The load generator, and the nodes of the groups that take part.
     pub(super) processes: Vec<UsageDelta>,
     pub(super) busiest: String,
     /// CPU time per purchase of the busiest node, and of all nodes together, in ns.
     pub(super) busiest_ns: u64,
     pub(super) sum_ns: u64,
-    /// Purchases per second at which the busiest node would use all of two, and of four, dedicated cores.
-    pub(super) on_two_cores: u64,
-    pub(super) on_four_cores: u64,
     /// Number of ReadIndex rounds of all nodes; `None` if they have no such counter.
     pub(super) read_index_rounds: Option<u64>,
     pub(super) drain: Drain,
@@ -71,6 +82,7 @@ pub(super) struct Drain {
 
 /// The readings at the start of a measurement.
 pub(super) struct Start {
+    mix: Mix,
     read_index_rounds: Option<u64>,
     connections: BTreeMap<String, usize>,
     counted_from_ms: i64,
@@ -85,52 +97,74 @@ pub(super) struct Bench<'a> {
 }
 
 impl Bench<'_> {
-    /// Opens and funds the buyers' accounts, and connects the SMSC.
-    pub(super) async fn load(&self, accounts: u64, printer: &mut Printer) -> Result<Buyers, Failure> {
-        let buyers = self.open_accounts(accounts, self.arguments.roaming_percent, printer).await?;
-        self.province.connect_smpp(&[], &[]).await?;
-        self.province.set_smsc_delay(self.arguments.smsc_delay_ms);
-        Ok(buyers)
+    /// Opens the shop and the buyers' accounts, and connects the SMSC. With rails, also applies the policy.
+    pub(super) async fn open_market(&self, printer: &mut Printer) -> Result<(Buyers, Shop), Failure> {
+        let province = self.province;
+        let accounts = u64::from(self.arguments.accounts);
+        for group in province.groups() {
+            wait_for_eviction_policy(group).await?;
+        }
+        // The policy admits an SP only by an application, so the shop comes first.
+        let shop = shop::open(province, self.arguments.sps).await?;
+        for group in province.groups().filter(|_| province.has_rails()) {
+            let file = PolicyFileRequest { file: [POLICY, QUOTAS].concat(), active_from: None };
+            group.send(policy::apply_policy_file(&file)).await?;
+        }
+        let buyers = self.open_accounts(accounts, accounts.div_ceil(SUBSCRIBERS_PER_VISITOR), printer).await?;
+        self.connect_partners().await?;
+        Ok((buyers, shop))
     }
 
-    /// Opens and funds this many accounts and, if there is a home province, a share of that number there.
+    /// Restarts the nodes with SMPP, and gives the SMSC and the rails their latency.
+    pub(super) async fn connect_partners(&self) -> Result<(), Failure> {
+        self.province.connect_smpp(&[], &[]).await?;
+        self.province.set_smsc_delay(self.arguments.smsc_delay_ms);
+        self.province.set_rail_delay(self.arguments.rail_delay_ms);
+        Ok(())
+    }
+
+    /// Opens and funds the accounts of this many subscribers and, if there is a home province, of its `visitors`.
     pub(super) async fn open_accounts(
         &self,
-        accounts: u64,
-        roaming_percent: u64,
+        subscribers: u64,
+        visitors: u64,
         printer: &mut Printer,
     ) -> Result<Buyers, Failure> {
-        let mut buyers = Buyers { local: open_accounts(self.province, accounts, printer).await?, ..Buyers::default() };
-        if let Some(home) = &self.province.home {
-            buyers.visitors = open_accounts(home, (accounts * roaming_percent).div_ceil(100), printer).await?;
-            buyers.roaming_percent = roaming_percent;
+        let mut buyers = open_accounts(self.province, subscribers, printer).await?;
+        if let Some(home) = self.province.home() {
+            buyers.visitors = open_accounts(home, visitors, printer).await?.with_wallet;
         }
         self.wait_until_idle().await?;
         Ok(buyers)
     }
 
     /// Opens connections to the nodes of `--target`.
-    pub(super) async fn connect(&self, connections: u32) -> Result<Pool, Failure> {
-        Pool::open(self.province.spread(self.arguments.target, connections).await?).await
+    pub(super) async fn connect(&self, connections: u32, mix: Mix) -> Result<Pool, Failure> {
+        let province = self.province;
+        let channel = province.spread(self.arguments.target, connections).await?;
+        let node = |endpoint: &Endpoint| province.nodes.iter().find(|node| node.public == endpoint.address);
+        let nodes = channel.iter().step_by(CONNECTIONS_PER_REFUNDER).filter_map(node).filter(|_| mix == Mix::Full);
+        let sp = nodes.map(|node| province.as_sp(node)).collect();
+        Pool::open(channel, sp).await
     }
 
-    /// Returns a closed loop of single purchases with the durations of the arguments.
-    pub(super) fn workload<'a>(&self, buyers: &'a Buyers, shop: &'a Shop) -> HttpLoad<'a> {
+    /// Returns a closed loop of single requests with the durations of the arguments.
+    pub(super) fn workload<'b>(&'b self, mix: Mix, buyers: &'b Buyers, shop: &'b Shop) -> HttpLoad<'b> {
         HttpLoad {
-            buyers,
-            products: &shop.products,
-            roaming_products: &shop.roaming_products,
+            requests: Requests { mix, buyers, shop },
+            refunds: &self.province.refunds,
             batch: None,
             pace: Pace::Closed,
             warm_up: Duration::from_secs(self.arguments.warm_up_seconds),
             run: Duration::from_secs(self.arguments.seconds),
-            purchases_max: u64::MAX,
+            requests_max: u64::MAX,
             first_key: self.province.first_key(),
             each: &|_, _| {},
         }
     }
 
-    /// Measures a workload over this many new connections.
+    /// Measures a workload over this many new connections. In the middle of the full mix, the nodes of the province
+    /// write a snapshot.
     pub(super) async fn measure_http(
         &self,
         name: &str,
@@ -138,44 +172,33 @@ impl Bench<'_> {
         load: &HttpLoad<'_>,
         proof: &mut AcknowledgedPurchases,
     ) -> Result<Measurement, Failure> {
-        let mut pool = self.connect(connections).await?;
-        let start = self.start(Some(&pool)).await?;
+        let mix = load.requests.mix;
+        let mut pool = self.connect(connections, mix).await?;
+        let start = self.start(&pool, mix).await?;
+        let snapshot = async {
+            if mix == Mix::Full {
+                tokio::time::sleep(load.warm_up + load.run / 2).await;
+                let nodes = self.province.nodes.iter().filter(|node| node.is_running());
+                futures::future::try_join_all(nodes.map(|node| self.province.snapshot(node))).await?;
+            }
+            Ok(())
+        };
         let measure = Box::pin(async {
-            let bought = http_load::buy(&mut pool, load).await;
+            let (bought, snapshot): (_, Result<(), Failure>) = tokio::join!(http_load::buy(&mut pool, load), snapshot);
+            snapshot?;
             self.finish(name, start, bought, proof).await
         });
         let (measured, watch) = tokio::try_join!(measure, Watch::during(self.province, load))?;
         Ok(Measurement { spikes: watch.map(|watch| watch.spikes(&measured.seconds)), ..measured })
     }
 
-    pub(super) async fn measure_proposer(
-        &self,
-        shop: &Shop,
-        accounts: u64,
-        run: u64,
-        proof: &mut AcknowledgedPurchases,
-    ) -> Result<Measurement, Failure> {
-        let request = Purchases {
-            products: shop.ids(),
-            accounts,
-            in_flight: self.arguments.in_flight as usize,
-            warm_up_ms: self.arguments.warm_up_seconds * 1_000,
-            run_ms: self.arguments.seconds * 1_000,
-            count: 0,
-            is_paced: true,
-            run,
-        };
-        let start = self.start(None).await?;
-        let done = self.query_leader("/bench/purchases", &request).await?;
-        self.finish("proposer", start, HttpLoadResult { done, orders: Vec::new(), seconds: Vec::new() }, proof).await
-    }
-
     /// Starts a measurement.
-    pub(super) async fn start(&self, pool: Option<&Pool>) -> Result<Start, Failure> {
+    pub(super) async fn start(&self, pool: &Pool, mix: Mix) -> Result<Start, Failure> {
         let nodes = self.province.nodes.iter();
         Ok(Start {
+            mix,
             read_index_rounds: self.read_index_rounds().await?,
-            connections: nodes.filter_map(|node| Some((node.name().to_owned(), pool?.count(node.public)))).collect(),
+            connections: nodes.map(|node| (node.name().to_owned(), pool.count(node.public))).collect(),
             counted_from_ms: jiff::Timestamp::now().as_millisecond()
                 + self.arguments.warm_up_seconds.cast_signed() * 1_000,
             usage: Usage::now(self.province),
@@ -196,7 +219,11 @@ impl Bench<'_> {
         }
         let drain = self.drain().await?;
         let all_ms = millis(start.usage.elapsed());
-        let processes = start.usage.until_now(self.province, done.acknowledged);
+        if self.province.has_rails() {
+            self.wait_until_evicted().await?;
+        }
+        let mut processes = start.usage.until_now(self.province, done.acknowledged);
+        processes.retain(|used| used.group().is_none_or(|group| start.mix.involves(group)));
         let nodes = processes.iter().filter(|used| used.is_node());
         let busiest = nodes.clone().max_by_key(|used| used.cpu_ms).expect("a node runs");
         let rounds = self.read_index_rounds().await?;
@@ -209,8 +236,6 @@ impl Bench<'_> {
             busiest: busiest.process.clone(),
             busiest_ns: busiest.purchase_ns,
             sum_ns: nodes.map(|used| used.purchase_ns).sum(),
-            on_two_cores: 2_000_000_000 / busiest.purchase_ns.max(1),
-            on_four_cores: 4_000_000_000 / busiest.purchase_ns.max(1),
             processes,
             read_index_rounds: rounds.map(|rounds| rounds.saturating_sub(start.read_index_rounds.unwrap_or(0))),
             drain,
@@ -254,7 +279,7 @@ impl Bench<'_> {
     /// Returns the number of pending effects, and that of unrendered CDR files and unrecorded receipts.
     pub(super) async fn pending(&self) -> Result<(u64, u64), Failure> {
         let (mut effects, mut others) = (0, 0);
-        for province in self.province.with_home() {
+        for province in self.province.groups() {
             let rows = rows(province).await?;
             (effects, others) = (effects + rows.effects, others + rows.cdr_files);
         }
@@ -269,9 +294,13 @@ impl Bench<'_> {
         .await
     }
 
-    /// Waits until the leader's row counts satisfy `wanted`.
-    pub(super) async fn until(&self, otherwise: &str, wanted: impl Fn(&Rows) -> bool) -> Result<(), Failure> {
-        wait(otherwise, async || Ok(Some(rows(self.province).await?).filter(|rows| !wanted(rows)))).await
+    /// Waits until no group has an order or a payment in memory, and all are idle.
+    pub(super) async fn wait_until_evicted(&self) -> Result<(), Failure> {
+        for group in self.province.groups() {
+            let left = async || Ok(Some(rows(group).await?).filter(|rows| rows.orders + rows.payments > 0));
+            wait("orders and payments are not evicted", left).await?;
+        }
+        self.wait_until_idle().await
     }
 
     pub(super) async fn query_leader<T: serde::de::DeserializeOwned>(
@@ -298,16 +327,43 @@ pub(super) async fn wait<T: std::fmt::Debug>(
     Ok(())
 }
 
-async fn open_accounts(province: &Province, accounts: u64, printer: &mut Printer) -> Result<Vec<Msisdn>, Failure> {
-    let load = Load { accounts, balance: BALANCE, in_flight: 1_024 };
-    let done: RunResult = query_leader(province, "/bench/load", &load).await?;
-    if done.acknowledged != accounts {
-        let opened = done.acknowledged;
-        return Err(Failure::start(format!("{opened} of {accounts} accounts were opened: {:?}", done.errors)));
+async fn open_accounts(province: &Province, accounts: u64, printer: &mut Printer) -> Result<Buyers, Failure> {
+    let Loaded { done, wallets_with_card } = load(province, accounts, BALANCE).await?;
+    let rate = figure(per_second(done.counted, done.counted_ms));
+    printer.line(format!(
+        "  {} subscribers of province {} registered, {rate} per second",
+        figure(accounts),
+        province.id
+    ));
+    let numbers = numbers(province, accounts);
+    let Some(rails) = &province.cluster.simulators.rails else {
+        return Ok(Buyers { with_wallet: numbers, ..Buyers::default() });
+    };
+    let those =
+        |has: fn(u64) -> bool| (0..).zip(&numbers).filter(|(at, _)| has(*at)).map(|(_, number)| *number).collect();
+    let buyers = Buyers {
+        with_wallet: those(|position| !has_upp_wallet(position)),
+        with_card: those(has_card),
+        with_upp_wallet: those(has_upp_wallet),
+        topped_up: wallets_with_card,
+        visitors: Vec::new(),
+    };
+    let mut book = rails.upp.accounts.book.lock();
+    for number in &buyers.with_upp_wallet {
+        book.set_account(*number, VirtualAccount { balance_fen: BALANCE, reserved_fen: 0 });
     }
-    let (id, rate) = (province.id, figure(per_second(done.counted, done.counted_ms)));
-    printer.line(format!("  {} accounts of province {id} opened and funded, {rate} per second", figure(accounts)));
-    Ok(numbers(province, accounts))
+    Ok(buyers)
+}
+
+/// Registers this many subscribers with `balance` fen each. They are full subscribers if the province has rails.
+pub(super) async fn load(province: &Province, accounts: u64, balance: i64) -> Result<Loaded, Failure> {
+    let load = Load { accounts, balance, is_full: province.has_rails() };
+    let loaded: Loaded = query_leader(province, "/bench/load", &load).await?;
+    let RunResult { acknowledged, errors, .. } = &loaded.done;
+    if *acknowledged != accounts {
+        return Err(Failure::start(format!("{acknowledged} of {accounts} subscribers were registered: {errors:?}")));
+    }
+    Ok(loaded)
 }
 
 /// Returns the numbers of the first `accounts` accounts.

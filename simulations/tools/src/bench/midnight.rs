@@ -14,10 +14,10 @@ use serde::Serialize;
 use super::http_load::{self, HttpLoad};
 use super::latency::{Latency, figure, ms, new_histogram};
 use super::measure::{Bench, read, rows, wait_for_eviction_policy};
+use super::mix::WALLET;
 use super::processes::{Province, bench_url};
 use super::proposer::{micros, millis};
 use super::reconcile::AcknowledgedPurchases;
-use super::{PRICE, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 /// Duration of the baseline before the cut.
@@ -57,11 +57,10 @@ pub(super) async fn measure(
     let midnight = day.next().start();
     set_clocks(&province, midnight, PREPARATION).await?;
     let bench = Bench { arguments, province: &province };
-    let shop = shop::open(&province, arguments.sps).await?;
-    let buyers = bench.load(arguments.accounts.into(), printer).await?;
+    let (buyers, shop) = bench.open_market(printer).await?;
 
     let (mut pool, warm_up) =
-        (bench.connect(arguments.connections).await?, Duration::from_secs(arguments.warm_up_seconds));
+        (bench.connect(arguments.connections, WALLET).await?, Duration::from_secs(arguments.warm_up_seconds));
     let cut_at = set_clocks(&province, midnight, warm_up + BEFORE + HALF).await?;
     let (before, cut) = (RefCell::new(new_histogram()), RefCell::new(new_histogram()));
     let each = |sent: Instant, took: Duration| {
@@ -70,7 +69,7 @@ pub(super) async fn measure(
             window.borrow_mut().saturating_record(micros(took));
         }
     };
-    let request = HttpLoad { run: BEFORE + 2 * HALF + AFTER, each: &each, ..bench.workload(&buyers, &shop) };
+    let request = HttpLoad { run: BEFORE + 2 * HALF + AFTER, each: &each, ..bench.workload(WALLET, &buyers, &shop) };
     let bought = http_load::buy(&mut pool, &request).await;
     if rows(&province).await?.now_ms < midnight.0 || cut.borrow().is_empty() {
         return Err(Failure::check("no purchase was made in the second of the cut".to_owned()));
@@ -88,7 +87,7 @@ pub(super) async fn measure(
     proof.bought(&bought.done, bought.orders);
     province.set_smsc_delay(0);
     bench.wait_until_idle().await?;
-    proof.check(&province, &shop, PRICE, printer).await?;
+    proof.check(&province, &shop, printer).await?;
     Ok(Midnight { day: day.to_string(), before, cut, p99_percent, refused })
 }
 

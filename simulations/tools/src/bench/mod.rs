@@ -1,9 +1,10 @@
-//! `mpss bench`: durable purchases per second of one province with three replica processes in the configuration of
-//! production, and the CPU time that a purchase costs its busiest node.
+//! `mpss bench`: the rate at which a province of three replica processes, configured as in production, handles a mix of
+//! requests, and the CPU time that a purchase costs its nodes.
 //!
 //! ```text
-//!  this process ── TLS, token ──▶ node 1 ◀─▶ node 2 ◀─▶ node 3 ──▶ simulators: SPs (TLS, signed), SMSC (SMPP)
-//!                                             └── roaming ──▶ three nodes of the visitors' home province
+//!  this process ── TLS, token ──▶ node 1 ◀─▶ node 2 ◀─▶ node 3 ──▶ simulators: SPs, SMSC, ISMP, bank, UPP
+//!                                             ├── roaming ───▶ three nodes of the visitors' home province
+//!                                             └── national ──▶ three nodes of the national platform
 //! ```
 //!
 //! Every request that is not acknowledged at once is counted and reported. Afterwards every acknowledged order is read,
@@ -17,14 +18,15 @@ use mpss_harness::launcher::DataDir;
 use crate::command_line::{BenchArguments, BenchMeasurement as Only, Failure, Printer};
 
 mod count;
+mod days;
 mod disk;
 mod http1;
 mod http_load;
 mod latency;
-mod long_run;
 mod many_accounts;
 mod measure;
 mod midnight;
+mod mix;
 mod page;
 mod postgres;
 mod processes;
@@ -36,20 +38,22 @@ mod scrub;
 mod shop;
 pub(crate) mod slow_clock;
 mod spikes;
+mod subscribers;
 mod usage;
 mod watch;
 
-use http_load::{Buyers, HttpLoad, Pace};
+use http_load::{HttpLoad, Pace};
 use measure::Bench;
-use processes::Province;
+use mix::{Buyers, Kind, Mix, WALLET};
+use processes::{NATION, Province};
 use reconcile::AcknowledgedPurchases;
 use report::Report;
-use shop::{PRICE, Shop};
+use shop::Shop;
 
 /// Duration of the disk measurement.
 const DISK_TIME: Duration = Duration::from_secs(2);
 /// Number of purchases per batch request, and number of batch requests in flight.
-const BATCHES: (usize, u32) = (256, 4);
+const BATCHES: (u64, u32) = (256, 4);
 /// Number of connections of an overload, and its rate as a multiple of the peak.
 const OVERLOAD: (u32, u64) = (3_500, 3);
 /// Number of connections that back off during an overload.
@@ -83,13 +87,8 @@ fn check(arguments: &BenchArguments) -> Result<(), Failure> {
             "--only: instructions, bytes, roaming and handshake need --count; the others exclude it",
         ));
     }
-    for (option, count, least) in [
-        ("--scale-accounts", arguments.scale_accounts.into(), many_accounts::FEW_ACCOUNTS),
-        ("--purchases", arguments.purchases, long_run::PURCHASES_MIN),
-    ] {
-        if (1..least).contains(&count) {
-            return Err(Failure::usage(format!("{option}: use at least {least}")));
-        }
+    if (1..many_accounts::FEW_ACCOUNTS).contains(&arguments.scale_accounts.into()) {
+        return Err(Failure::usage(format!("--scale-accounts: use at least {}", many_accounts::FEW_ACCOUNTS)));
     }
     if let Some(dir) = &arguments.data_dir
         && dir.read_dir().is_ok_and(|mut entries| entries.next().is_some())
@@ -117,36 +116,34 @@ async fn bench(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) ->
     let mut report = Report::new(arguments, disk::measure(dir, DISK_TIME)?);
     report.print_disk(printer);
 
-    printer.heading("Starting three replicas of each province as processes, with the settings of production");
-    let province =
-        Province::start_with(arguments, &dir.join("province"), 3, arguments.roaming_percent > 0, &[]).await?;
+    printer.heading("Starting three replicas of each group as processes, with the settings of production");
+    let province = Province::start_with(arguments, &dir.join("province"), 3, &NATION, &[]).await?;
     let bench = Bench { arguments, province: &province };
-    let shop = shop::open(&province, arguments.sps).await?;
-    let buyers = bench.load(arguments.accounts.into(), printer).await?;
+    let (buyers, shop) = Box::pin(bench.open_market(printer)).await?;
     let mut proof = AcknowledgedPurchases::default();
     Box::pin(measure_all(&bench, (&buyers, &shop), &mut proof, &mut report, printer)).await?;
 
     printer.heading("Reconciliation");
-    let reconciled = proof.check(&province, &shop, PRICE, printer).await;
+    let reconciled = proof.check(&province, &shop, printer).await;
     report.violations = reconciled.as_ref().err().map(|failure| failure.message.clone());
     drop(province);
     if arguments.includes(Only::Postgres) {
         printer.heading("PostgreSQL with two standbys, one function call per purchase");
         match postgres::measure(arguments, &dir.join("postgres")) {
-            Ok(postgres) => report.compare_postgres(postgres, printer),
+            Ok(postgres) => report.postgres = Some(postgres),
             Err(reason) => printer.line(format!("  not measured: {reason}")),
         }
     }
     printer.heading("Summary");
-    report.print_table(printer);
+    report.print_summary(printer);
     if arguments.midnight {
         report.midnight = Some(Box::pin(midnight::measure(arguments, &dir.join("midnight"), printer)).await?);
     }
     if arguments.scale_accounts > 0 {
         report.scale = Some(Box::pin(scale::measure(arguments, &dir.join("scale"), printer)).await?);
     }
-    if arguments.purchases > 0 {
-        report.long_run = Some(Box::pin(long_run::measure(arguments, &dir.join("long-run"), printer)).await?);
+    if arguments.days > 0 {
+        report.days = Some(Box::pin(days::measure(arguments, &dir.join("days"), printer)).await?);
     }
     if arguments.scrub_orders > 0 {
         report.scrub = Some(Box::pin(scrub::measure(arguments, &dir.join("scrub"), printer)).await?);
@@ -158,7 +155,7 @@ async fn bench(arguments: &BenchArguments, dir: &Path, printer: &mut Printer) ->
     reconciled
 }
 
-/// Measures the peak, which the other measurements refer to, and then those that are selected.
+/// Measures the mix, whose rate is the peak that other measurements refer to, and then those that are selected.
 async fn measure_all(
     bench: &Bench<'_>,
     (buyers, shop): (&Buyers, &Shop),
@@ -167,46 +164,37 @@ async fn measure_all(
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     let Bench { arguments, province } = *bench;
-    let (connections, usual) = (arguments.connections, || bench.workload(buyers, shop));
+    let connections = arguments.connections;
+    let workload = |mix| bench.workload(mix, buyers, shop);
     printer.heading(format!(
-        "Purchases over HTTP: {connections} connections, {} % roaming, {} ms to the SMSC",
-        arguments.roaming_percent, arguments.smsc_delay_ms
+        "Requests over HTTP: {connections} connections, {} ms to the rails, {} ms to the SMSC",
+        arguments.rail_delay_ms, arguments.smsc_delay_ms
     ));
-    report.add(bench.measure_http("peak", connections, &usual(), proof).await?, printer);
+    report.add(bench.measure_http(report::MIX, connections, &workload(Mix::Full), proof).await?, printer);
     let peak = report.peak().purchases_per_second;
 
-    if arguments.includes(Only::HotSp) {
-        let roaming_products = shop.roaming_products.get(..1).unwrap_or_default();
-        let load = HttpLoad { products: &shop.products[..1], roaming_products, ..usual() };
-        report.add(bench.measure_http("hot-sp", connections, &load, proof).await?, printer);
-        report.compare_hot(printer);
+    let pooled = connections.min(postgres::CLIENTS_MAX);
+    for (only, name, connections, load) in [
+        (Only::Wallet, report::WALLET, connections, workload(WALLET)),
+        (Only::National, report::NATIONAL, connections, workload(Mix::Only(Kind::National))),
+        (Only::Postgres, report::POOLED, pooled, workload(WALLET)),
+        (Only::Batches, "batches", BATCHES.1, HttpLoad { batch: Some(BATCHES.0), ..workload(WALLET) }),
+    ] {
+        if arguments.includes(only) {
+            report.add(bench.measure_http(name, connections, &load, proof).await?, printer);
+        }
     }
-    if arguments.includes(Only::Batches) {
-        let load = HttpLoad { batch: Some(BATCHES.0), ..usual() };
-        report.add(bench.measure_http("batches", BATCHES.1, &load, proof).await?, printer);
-    }
-    if arguments.includes(Only::Proposer) {
-        report.add(bench.measure_proposer(shop, buyers.local.len() as u64, 1, proof).await?, printer);
-    }
-    if arguments.includes(Only::Sms) {
-        let load = HttpLoad { pace: Pace::Open(peak / 2), run: Duration::from_secs(arguments.sms_seconds), ..usual() };
-        report.add(bench.measure_http("sms", connections, &load, proof).await?, printer);
-    }
-    if arguments.includes(Only::Spikes) {
-        let run = Duration::from_secs(arguments.spikes_seconds);
-        let load = HttpLoad { pace: Pace::Open(peak / 2), run, ..usual() };
-        let snapshot = async {
-            tokio::time::sleep(load.warm_up + run / 2).await;
-            let reply: serde_json::Value = bench.query_leader("/bench/snapshot", &()).await?;
-            reply["error"].as_str().map_or(Ok(()), |error| Err(Failure::check(format!("no snapshot: {error}"))))
-        };
-        let (measured, ()) = tokio::try_join!(bench.measure_http("spikes", connections, &load, proof), snapshot)?;
-        report.add(measured, printer);
+    if arguments.includes(Only::OpenLoop) {
+        let run = Duration::from_secs(arguments.open_loop_seconds);
+        let load = HttpLoad { pace: Pace::Open(peak / 2), run, ..workload(Mix::Full) };
+        report.add(bench.measure_http(report::OPEN_LOOP, connections, &load, proof).await?, printer);
     }
     if arguments.includes(Only::Overload) {
-        let (mut flood, mut beside) = (bench.connect(OVERLOAD.0).await?, bench.connect(BACKING_OFF).await?);
-        let loads = [Pace::Flood(OVERLOAD.1 * peak), Pace::BackingOff].map(|pace| HttpLoad { pace, ..usual() });
-        let start = bench.start(Some(&flood)).await?;
+        let mut flood = bench.connect(OVERLOAD.0, Mix::Full).await?;
+        let mut beside = bench.connect(BACKING_OFF, Mix::Full).await?;
+        let paces = [Pace::Flood(OVERLOAD.1 * peak), Pace::BackingOff];
+        let loads = paces.map(|pace| HttpLoad { pace, ..workload(Mix::Full) });
+        let start = bench.start(&flood, Mix::Full).await?;
         let (mut all, backing_off) =
             tokio::join!(http_load::buy(&mut flood, &loads[0]), http_load::buy(&mut beside, &loads[1]));
         all.done.add(&backing_off.done);
@@ -217,7 +205,7 @@ async fn measure_all(
     if arguments.includes(Only::NodeDown) {
         let follower = province.node(scale::follower(province).await?);
         follower.kill();
-        report.add(bench.measure_http("node-down", connections, &usual(), proof).await?, printer);
+        report.add(bench.measure_http("node-down", connections, &workload(Mix::Full), proof).await?, printer);
         province.cluster.restart(follower).await?;
     }
     Ok(())

@@ -60,7 +60,7 @@ impl Goal {
 pub(super) struct Section {
     pub(super) title: String,
     pub(super) lead: String,
-    /// The result of [`bars`] or [`time_series`].
+    /// The result of [`bars`], [`time_series`] or [`curve`].
     pub(super) plot: String,
     pub(super) columns: Vec<&'static str>,
     pub(super) rows: Vec<Vec<String>>,
@@ -168,6 +168,24 @@ pub(super) fn time_series(label: &str, seconds: &[Second], spikes: &[Spike]) -> 
         svg.dot("spike", (i64::midpoint(x(spike.second), x(spike.second + 1)), y(second.p99_us)), 4);
         svg.close();
     }
+    svg.finish("plot", (LEFT + PLOT + RIGHT, HEIGHT + 2 * MARGIN), label)
+}
+
+/// Draws one value for each day, from zero upwards.
+pub(super) fn curve(label: &str, days: &[u64], format: impl Fn(u64) -> String) -> String {
+    let most = days.iter().copied().max().unwrap_or(0).max(1);
+    let x = |day: usize| LEFT + (day as u64 * PLOT.cast_unsigned() / days.len().max(1) as u64).cast_signed();
+    let y = |value: u64| MARGIN + HEIGHT - (value * HEIGHT.cast_unsigned() / most).cast_signed();
+    let mut svg = Svg::default();
+    for value in [0, most / 2, most] {
+        svg.line_below(if value == 0 { "rule" } else { "grid" }, (LEFT, y(value)), (LEFT + PLOT, y(value)));
+        svg.text("t end", (LEFT - 8, y(value) + 4), &format(value));
+    }
+    for day in (0..=days.len()).step_by(days.len().div_ceil(10).max(1)) {
+        svg.text("t middle", (x(day), MARGIN + HEIGHT + 16), &format!("day {day}"));
+    }
+    let points: Vec<_> = (1..).zip(days).map(|(day, value)| format!("{} {}", x(day), y(*value))).collect();
+    svg.path("p50", &format!("M{}", points.join("L")), label);
     svg.finish("plot", (LEFT + PLOT + RIGHT, HEIGHT + 2 * MARGIN), label)
 }
 

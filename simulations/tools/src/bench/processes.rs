@@ -1,6 +1,6 @@
 //! The province that is measured: one child process of this binary for each replica, with the settings of production.
 //!
-//! The rate limits are raised, and the backup is on the same disk. While the accounts are opened, SMS go to an HTTP
+//! The rate limits and the windows of the rails are raised, and the backup is on the same disk. While the accounts are opened, SMS go to an HTTP
 //! gateway in batches, which is much faster; [`Province::connect_smpp`] ends that.
 
 use std::cell::Cell;
@@ -9,13 +9,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use mpss_client::Client;
+use mpss_client::{Client, Request, Response};
 use mpss_core::staff::built_in::{AUDITOR, CHANNEL};
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::{Cluster, Mode, Node, Plan, Runner, Simulator, smpp_system_id};
+use mpss_partners::faults::FaultProfile;
 use mpss_partners::sms::{Behaviour, Mode as SmsMode};
 use mpss_server::telemetry::ProcessUsage;
 
+use super::http_load::DueRefunds;
 use super::http1::{Endpoint, client_tls};
 use crate::command_line::{BenchArguments, BenchTarget, Failure};
 
@@ -27,7 +29,18 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(3_600);
 const KEYS_PER_RUN: u64 = 10_000_000_000;
 
 /// The province that is measured, and the home province of its visitors.
-const PROVINCES: [u8; 2] = [44, 51];
+pub(super) const SERVING: u8 = 44;
+pub(super) const HOME: u8 = 51;
+/// The groups of the mix. With the national platform come the rails and [`MIX_SETTINGS`].
+pub(super) const NATION: [u8; 3] = [SERVING, HOME, 0];
+/// Windows that carry a province's peak at the rails' latency, and eviction during the measurement.
+const MIX_SETTINGS: [&str; 5] = [
+    "rails.bank_in_flight_max = 1024",
+    "rails.ismp_in_flight_max = 1024",
+    "upp.in_flight_max = 1024",
+    "sp.requests_per_second = 1000000",
+    "journal.hot_ms = 1000",
+];
 /// The limits are raised and not turned off, so that enforcing them is measured. All callers have one address.
 const SETTINGS: [&str; 10] = [
     "http.address_connections_max = 1000000",
@@ -48,8 +61,9 @@ pub(super) struct Province {
     pub(super) cluster: Arc<Cluster>,
     pub(super) nodes: Vec<Arc<Node>>,
     pub(super) caller: Client,
-    /// The home province of visitors, if there is one.
-    pub(super) home: Option<Box<Self>>,
+    /// The other groups of the cluster.
+    others: Vec<Self>,
+    pub(super) refunds: DueRefunds,
     /// The base URL of the simulated SPs, over TLS.
     pub(super) sp_url: String,
     /// The address of the simulated SMSC, over TLS.
@@ -61,25 +75,27 @@ pub(super) struct Province {
 impl Province {
     /// Starts this many replicas in `dir` and waits until they are ready.
     pub(super) async fn start(arguments: &BenchArguments, dir: &Path, replicas: u64) -> Result<Self, Failure> {
-        Self::start_with(arguments, dir, replicas, false, &[]).await
+        Self::start_with(arguments, dir, replicas, &[SERVING], &[]).await
     }
 
-    /// Like [`Province::start`], optionally with a home province of visitors, and with additional settings.
+    /// Like [`Province::start`], for all `groups`, of which the first is returned, and with additional settings.
     pub(super) async fn start_with(
         arguments: &BenchArguments,
         dir: &Path,
         replicas: u64,
-        has_visitors: bool,
+        groups: &[u8],
         settings: &[&str],
     ) -> Result<Self, Failure> {
         let binary = std::env::current_exe().map_err(|error| Failure::start(format!("the path of mpss: {error}")))?;
         let runner = Runner::Processes(vec![binary.display().to_string(), "bench-node".to_owned()]);
-        let ids: Vec<_> = PROVINCES[..=usize::from(has_visitors)].iter().copied().filter_map(ProvinceId::new).collect();
-        let plan = Plan { has_smpp: true, ..Plan::new(runner, &ids, replicas) };
+        let ids: Vec<_> = groups.iter().copied().filter_map(ProvinceId::new).collect();
+        let has_rails = ids.contains(&ProvinceId::NATIONAL);
+        let plan = Plan { has_smpp: true, has_rails, ..Plan::new(runner, &ids, replicas) };
         let webhook_key = mpss_cli::secret_files::pepper();
         let plan = plan.mode(Mode::Production).set(format!("sp.webhook_key = {webhook_key:?}"));
         let plan = plan.set(format!("backup.dir = {:?}", dir.join("backups").display().to_string()));
-        let settings = SETTINGS.iter().chain(settings).copied().chain(arguments.set.iter().map(String::as_str));
+        let settings = SETTINGS.iter().chain(MIX_SETTINGS.iter().filter(|_| has_rails)).chain(settings);
+        let settings = settings.copied().chain(arguments.set.iter().map(String::as_str));
         let cluster = Arc::new(Cluster::create(dir, settings.fold(plan, Plan::set))?);
         let (sp_url, smsc_address) = cluster.serve_partners_over_tls()?;
         let tls = client_tls(&cluster.root_certificate())?;
@@ -91,33 +107,54 @@ impl Province {
         }
         cluster.start(|_, _| {}).await?;
         let caller = cluster.new_client(format!("bench-{}", std::process::id())).with_attempt_timeout(REQUEST_TIMEOUT);
-        let province = |id: ProvinceId, home| Self {
+        let province = |id: ProvinceId, others| Self {
             id,
             cluster: cluster.clone(),
             nodes: cluster.nodes_of(id),
             caller: caller.clone(),
-            home,
+            others,
+            refunds: DueRefunds::default(),
             sp_url: sp_url.clone(),
             smsc_address: smsc_address.clone(),
             tls: tls.clone(),
             runs: Cell::new(0),
         };
-        Ok(province(ids[0], ids.get(1).map(|id| Box::new(province(*id, None)))))
+        Ok(province(ids[0], ids[1..].iter().map(|id| province(*id, Vec::new())).collect()))
     }
 
-    /// Returns this province and the home province of its visitors.
-    pub(super) fn with_home(&self) -> impl Iterator<Item = &Self> {
-        std::iter::once(self).chain(self.home.as_deref())
+    /// Returns this province and the other groups of its cluster.
+    pub(super) fn groups(&self) -> impl Iterator<Item = &Self> {
+        std::iter::once(self).chain(&self.others)
     }
 
-    /// Restarts the nodes of both provinces from a snapshot, connected to the SMSC over SMPP, with additional settings
+    /// Returns the home province of visitors, if it runs.
+    pub(super) fn home(&self) -> Option<&Self> {
+        self.others.iter().find(|group| group.id.code() == HOME)
+    }
+
+    pub(super) fn has_rails(&self) -> bool {
+        self.cluster.plan().has_rails
+    }
+
+    /// Sends a request as the built-in users, and fails unless it succeeds.
+    pub(super) async fn send<T>(&self, request: Request<T>) -> Result<Response, Failure> {
+        let response = self.caller.send(&self.cluster.urls(self.id), &request).await?;
+        if response.is_success() { Ok(response) } else { Err(Failure::start(format!("{request:?}: {response}"))) }
+    }
+
+    /// Sets the time that the ISMP, the bank and the UPP take for a response.
+    pub(super) fn set_rail_delay(&self, latency_ms: u64) {
+        let Some(rails) = &self.cluster.simulators.rails else { return };
+        for faults in [&rails.ismp.faults, &rails.bank.faults, &rails.upp.accounts.faults] {
+            faults.set_profile(FaultProfile { latency_ms, ..FaultProfile::default() });
+        }
+    }
+
+    /// Restarts the nodes of all groups from a snapshot, connected to the SMSC over SMPP, with additional settings
     /// and inside the command `wrapper`.
     pub(super) async fn connect_smpp(&self, wrapper: &[String], settings: &[&str]) -> Result<(), Failure> {
         let nodes = self.cluster.nodes();
-        let snapshots = nodes.iter().map(|node| async move {
-            self.caller.post(&[bench_url(node)], "/bench/snapshot", &serde_json::json!({})).await
-        });
-        futures::future::try_join_all(snapshots).await?;
+        futures::future::try_join_all(nodes.iter().map(|node| self.snapshot(node))).await?;
         self.cluster.stop();
         for node in &nodes {
             let (smpp, gateway) = sms_settings(&self.cluster, node, &self.smsc_address);
@@ -126,6 +163,13 @@ impl Province {
             node.process.start_inside(wrapper);
         }
         self.cluster.start(|_, _| {}).await
+    }
+
+    /// Makes `node` write a snapshot, and returns the time that it took, in ms.
+    pub(super) async fn snapshot(&self, node: &Node) -> Result<u64, Failure> {
+        let outcome = self.caller.post(&[bench_url(node)], "/bench/snapshot", &serde_json::json!({})).await?;
+        let took_ms = outcome.body["took_ms"].as_u64().filter(|_| outcome.body["error"].is_null());
+        took_ms.ok_or_else(|| Failure::check(format!("{} has written no snapshot: {outcome}", node.name())))
     }
 
     /// Sets the time that the SMSC takes for a response or a receipt.
@@ -161,6 +205,11 @@ impl Province {
     /// Returns the public listener of `node`, with the token of a channel.
     pub(super) fn as_channel(&self, node: &Node) -> Endpoint {
         self.endpoint(node.public, CHANNEL.token)
+    }
+
+    /// Returns the SPs' listener of `node`. Their requests are signed, and have no token.
+    pub(super) fn as_sp(&self, node: &Node) -> Endpoint {
+        Endpoint { address: node.sp, province: self.id, token: String::new(), tls: self.tls.clone() }
     }
 
     /// Returns the operator listener of `node`, with the session of an auditor.

@@ -1,5 +1,5 @@
 //! The benchmark endpoint inside a node. It opens accounts and proposes purchases in the node's own process, which
-//! measures the log without the HTTP layer. Only `mpss bench` opens it, and only on loopback.
+//! fills a province faster than the API. Only `mpss bench` opens it, and only on loopback.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -10,25 +10,24 @@ use std::time::{Duration, Instant};
 use axum::extract::State;
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use hdrhistogram::Histogram;
 use mpss_cluster::ProposeError;
 use mpss_core::context::Context;
-use mpss_domain::accounts::{Language, Tier};
-use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::encoding::encode_onto;
 use mpss_domain::command;
+use mpss_domain::rails::funding::FundingSource;
 use mpss_domain::{
-    AccountKind, AccountSelector, Channel, Command, CommandEnvelope, Money, Msisdn, OrderId, Outcome, PasswordCheck,
-    ProductId, Reply, Request,
+    AccountId, AccountKind, AccountSelector, Channel, Command, CommandEnvelope, Money, Msisdn, Outcome, ProductId,
+    Reply, Request,
 };
 use mpss_routing::{Subscribers, subscribers_of};
 use mpss_runtime::MovableClock;
-use mpss_secrets::password::PaymentPassword;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::task::JoinSet;
 
-use super::latency::{Latency, new_histogram};
+use super::latency::{Latency, figure};
 use super::shop::Shop;
+use super::subscribers::{self, RIGHT_PASSWORD, has_card, has_upp_wallet};
 use crate::command_line::Failure;
 
 /// The payment password of every account.
@@ -37,8 +36,10 @@ pub(super) const PASSWORD: &str = "482913";
 const RETRY_DELAY: Duration = Duration::from_millis(2);
 /// Maximum number of pending effects in a paced run.
 const OUTBOX_MAX: usize = 50_000;
-/// Number of order ids that a run returns, and the number of purchases between two of them.
-const NAMED: (u64, u64) = (1_000, 47);
+/// Number of commands in flight.
+const IN_FLIGHT: usize = 1_024;
+/// Maximum number of wallets whose ids are returned, so that the response stays small.
+const NAMED_WALLETS_MAX: usize = 50_000;
 /// Maximum number of attempts per command.
 const ATTEMPTS_MAX: u32 = 2_000;
 
@@ -58,10 +59,10 @@ pub(crate) fn listen(context: Context, clock: Arc<MovableClock>) -> Result<(), F
         .route("/bench/load", post(load))
         .route("/bench/purchases", post(purchases))
         .route("/bench/snapshot", post(snapshot))
-        .route("/bench/refunds", post(refunds))
         .route("/bench/scrub", post(scrub))
         .route("/bench/indexed-bytes", get(indexed_bytes))
         .route("/bench/state", get(state))
+        .route("/bench/state-bytes", get(state_bytes))
         .route(
             "/bench/clock",
             post(async move |Json(ahead_ms): Json<i64>| {
@@ -84,8 +85,16 @@ pub(super) struct Load {
     pub(super) accounts: u64,
     /// Opening balance of each, in fen.
     pub(super) balance: i64,
-    /// Number of commands in flight.
-    pub(super) in_flight: usize,
+    /// Whether each subscriber also gets a verified name and accounts on the rails.
+    pub(super) is_full: bool,
+}
+
+/// The result of a [`Load`].
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Loaded {
+    pub(super) done: RunResult,
+    /// The ids of wallets whose owners have a card.
+    pub(super) wallets_with_card: Vec<String>,
 }
 
 /// A request to make purchases.
@@ -95,41 +104,17 @@ pub(super) struct Purchases {
     pub(super) products: Vec<String>,
     /// Number of accounts that buy.
     pub(super) accounts: u64,
-    /// Number of commands in flight.
-    pub(super) in_flight: usize,
-    /// Duration of the warm-up, which is not measured, in ms.
-    pub(super) warm_up_ms: u64,
-    /// Duration of the measurement, in ms.
-    pub(super) run_ms: u64,
-    /// Number of purchases to make; 0 to run for `run_ms` instead.
+    /// Number of purchases to make.
     pub(super) count: u64,
     /// Whether to wait while the outbox has a large backlog.
     pub(super) is_paced: bool,
-    /// Distinguishes the request ids of different runs.
-    pub(super) run: u64,
 }
 
 impl Purchases {
-    /// Returns a run of `count` purchases, paced by the outbox.
+    /// Returns a run of `count` purchases, paced by the outbox. A province can have only one run.
     pub(super) fn counted(shop: &Shop, accounts: u64, count: u64) -> Self {
-        Self {
-            products: shop.ids(),
-            accounts,
-            in_flight: 1_024,
-            warm_up_ms: 0,
-            run_ms: 0,
-            count,
-            is_paced: true,
-            run: 0,
-        }
+        Self { products: shop.ids(), accounts, count, is_paced: true }
     }
-}
-
-/// Orders to refund one fen of, sequentially and alternating between old and new.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Refunds {
-    pub(super) old: Vec<String>,
-    pub(super) new: Vec<String>,
 }
 
 /// A request for a pass of the scrub.
@@ -141,7 +126,7 @@ pub(super) struct ScrubRequest {
     pub(super) waits: bool,
 }
 
-/// Result of a proposer run.
+/// Result of a run.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct RunResult {
     /// Number of acknowledged purchases, including the warm-up.
@@ -152,10 +137,10 @@ pub(super) struct RunResult {
     pub(super) counted_ms: u64,
     /// Latency of the measured purchases.
     pub(super) latency: Latency,
+    /// Number of requests with the expected response, including the warm-up, by kind.
+    pub(super) by_kind: BTreeMap<String, u64>,
     /// Number of all other results, by name.
     pub(super) errors: BTreeMap<String, u64>,
-    /// A sample of the first orders of a proposer run, far enough apart to be evicted in different blocks.
-    pub(super) orders: Vec<String>,
 }
 
 impl RunResult {
@@ -163,10 +148,22 @@ impl RunResult {
     pub(super) fn add(&mut self, other: &Self) {
         self.acknowledged += other.acknowledged;
         self.counted += other.counted;
-        for (name, count) in &other.errors {
-            *self.errors.entry(name.clone()).or_default() += count;
+        for (own, others) in [(&mut self.by_kind, &other.by_kind), (&mut self.errors, &other.errors)] {
+            for (name, count) in others {
+                *own.entry(name.clone()).or_default() += count;
+            }
         }
     }
+
+    /// Lists the unexpected results with their counts.
+    pub(super) fn errors_text(&self) -> String {
+        counts_text(&self.errors)
+    }
+}
+
+/// Formats counts as `name: count, …`.
+pub(super) fn counts_text(counts: &BTreeMap<String, u64>) -> String {
+    counts.iter().map(|(name, count)| format!("{name}: {}", figure(*count))).collect::<Vec<_>>().join(", ")
 }
 
 /// Size of the state, in rows.
@@ -178,7 +175,6 @@ pub(super) struct Rows {
     pub(super) effects: u64,
     /// Number of request ids whose response is still in memory.
     pub(super) requests: u64,
-    pub(super) cold_requests: u64,
     pub(super) has_cold_policy: bool,
     /// Number of closed CDR files that are not rendered yet.
     pub(super) cdr_files: u64,
@@ -192,9 +188,8 @@ struct Run {
     context: Context,
     next: AtomicU64,
     acknowledged: AtomicU64,
-    latency: Mutex<Histogram<u64>>,
     errors: Mutex<BTreeMap<String, u64>>,
-    orders: Mutex<Vec<String>>,
+    wallets_with_card: Mutex<Vec<String>>,
 }
 
 impl Run {
@@ -203,9 +198,8 @@ impl Run {
             context,
             next: AtomicU64::new(0),
             acknowledged: AtomicU64::new(0),
-            latency: Mutex::new(new_histogram()),
             errors: Mutex::default(),
-            orders: Mutex::default(),
+            wallets_with_card: Mutex::default(),
         })
     }
 
@@ -241,183 +235,130 @@ impl Run {
         None
     }
 
-    fn done(&self, counted: u64, counted_ms: u64) -> RunResult {
-        RunResult {
-            acknowledged: self.acknowledged.load(Ordering::Relaxed),
-            counted,
-            counted_ms,
-            latency: Latency::of(&self.latency.lock()),
-            errors: self.errors.lock().clone(),
-            orders: self.orders.lock().clone(),
+    /// Proposes one step of a turn. Returns `None`, and counts the reason, unless it is accepted.
+    async fn apply(&self, step: u64, turn: u64, command: Command) -> Option<Outcome> {
+        match self.propose(&CommandEnvelope::new(Some(request(step, turn)), command)).await.map(|reply| reply.outcome) {
+            Some(Outcome::Refused(refusal) | Outcome::OrderDeclined(_, refusal)) => self.error(refusal.code()),
+            None => self.error("no_response"),
+            accepted => return accepted,
         }
+        None
     }
-}
 
-async fn load(State(context): State<Context>, Json(load): Json<Load>) -> Json<RunResult> {
-    let started = Instant::now();
-    let run = Run::new(context);
-    let numbers = Arc::new(numbers_of(&run.context));
-    let mut tasks = JoinSet::new();
-    for _ in 0..load.in_flight {
-        let (run, numbers) = (run.clone(), numbers.clone());
-        tasks.spawn(async move {
-            loop {
-                let turn = run.next.fetch_add(1, Ordering::Relaxed);
-                if turn >= load.accounts {
-                    return;
+    /// Runs `turns` turns of `work` concurrently, and counts those that return `Some`.
+    async fn repeat<F: Future<Output = Option<()>> + Send>(
+        self: &Arc<Self>,
+        turns: u64,
+        work: impl Fn(Arc<Self>, u64) -> F + Clone + Send + 'static,
+    ) -> RunResult {
+        let started = Instant::now();
+        let mut tasks = JoinSet::new();
+        for _ in 0..IN_FLIGHT {
+            let run = self.clone();
+            let work = work.clone();
+            tasks.spawn(async move {
+                loop {
+                    let turn = run.next.fetch_add(1, Ordering::Relaxed);
+                    if turn >= turns {
+                        return;
+                    }
+                    let step = work(run.clone(), turn);
+                    if step.await.is_some() {
+                        run.acknowledged.fetch_add(1, Ordering::Relaxed);
+                    }
                 }
-                let Some(msisdn) = numbers.at(turn) else { continue };
-                run.keep_pace().await;
-                open(&run, msisdn, turn, load.balance).await;
-            }
-        });
-    }
-    while tasks.join_next().await.is_some() {}
-    let took = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-    Json(run.done(run.acknowledged.load(Ordering::Relaxed), took))
-}
-
-async fn open(run: &Run, msisdn: Msisdn, turn: u64, balance: i64) {
-    let password = PaymentPassword::parse(PASSWORD).expect("six digits");
-    let verifier = run.context.password_verifier.verifier(msisdn, &password, &*run.context.env.random);
-    let command = CommandEnvelope::new(
-        Some(request(LOAD_RUN, turn)),
-        Command::OpenAccount(command::OpenAccount {
-            msisdn,
-            kind: AccountKind::StoredValue,
-            tier: Tier::Basic,
-            language: Language::Chinese,
-            verifier,
-            password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
-            per_payment_limit: None,
-            daily_limit: None,
-            funding: None,
-        }),
-    );
-    let account = match run.propose(&command).await.map(|reply| reply.outcome) {
-        Some(Outcome::Account(view)) => view.account.id,
-        Some(Outcome::Refused(refusal)) => return run.error(refusal.code()),
-        _ => return run.error("no_response"),
-    };
-    let operation = Command::TopUpCash(command::TopUpCash { account, amount: Money::fen(balance) });
-    match run
-        .propose(&CommandEnvelope::new(Some(request(TOP_UP_RUN, turn)), operation))
-        .await
-        .map(|reply| reply.outcome)
-    {
-        Some(Outcome::ToppedUp { .. }) => {
-            run.acknowledged.fetch_add(1, Ordering::Relaxed);
+            });
         }
-        Some(Outcome::Refused(refusal)) => run.error(refusal.code()),
-        _ => run.error("no_response"),
+        while tasks.join_next().await.is_some() {}
+        let acknowledged = self.acknowledged.load(Ordering::Relaxed);
+        let counted_ms = millis(started.elapsed());
+        RunResult {
+            acknowledged,
+            counted: acknowledged,
+            counted_ms,
+            errors: self.errors.lock().clone(),
+            ..RunResult::default()
+        }
     }
 }
 
-/// Run numbers of commands other than purchases. Purchase runs count from 0.
-const LOAD_RUN: u64 = u64::MAX;
-const TOP_UP_RUN: u64 = u64::MAX - 1;
-const REFUND_RUN: u64 = u64::MAX - 2;
+async fn load(State(context): State<Context>, Json(load): Json<Load>) -> Json<Loaded> {
+    let numbers = Arc::new(numbers_of(&context));
+    let run = Run::new(context);
+    let done = run.repeat(load.accounts, move |run, turn| {
+        let msisdn = numbers.at(turn);
+        async move { Box::pin(open(&run, msisdn?, turn, load)).await }
+    });
+    let done = done.await;
+    Json(Loaded { done, wallets_with_card: std::mem::take(&mut run.wallets_with_card.lock()) })
+}
 
-fn request(run: u64, turn: u64) -> Request {
+async fn open(run: &Run, msisdn: Msisdn, turn: u64, load: Load) -> Option<()> {
+    run.keep_pace().await;
+    let is_at_upp = load.is_full && has_upp_wallet(turn);
+    let wallet = subscribers::open_wallet(&run.context, msisdn, is_at_upp.then_some(FundingSource::Upp));
+    let mut commands = if load.is_full { subscribers::complete(&run.context, &wallet, turn) } else { Vec::new() };
+    let Outcome::Account(view) = run.apply(OPENING_STEP, turn, Command::OpenAccount(wallet)).await? else {
+        return None;
+    };
+    let account: AccountId = view.account.id;
+    if !is_at_upp {
+        commands.push(Command::TopUpCash(command::TopUpCash { account, amount: Money::fen(load.balance) }));
+    }
+    for (step, command) in (OPENING_STEP + 1..).zip(commands) {
+        run.apply(step, turn, command).await?;
+    }
+    let mut named = run.wallets_with_card.lock();
+    if load.is_full && has_card(turn) && named.len() < NAMED_WALLETS_MAX {
+        named.push(account.to_string());
+    }
+    Some(())
+}
+
+/// The steps that distinguish the request ids of one turn. An opening has further ones.
+const PURCHASE_STEP: u64 = 0;
+const OPENING_STEP: u64 = 1;
+
+fn request(step: u64, turn: u64) -> Request {
     // Unordered, like the digests of real idempotency keys, so that the request id tables cost as much as in
     // production.
     let mix = |bits: u64| (bits ^ (bits >> 31)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let high = mix(mix(mix(run).wrapping_add(turn)));
+    let high = mix(mix(mix(step).wrapping_add(turn)));
     Request { key: (u128::from(high) << 64) | u128::from(turn), content: turn }
 }
 
 async fn purchases(State(context): State<Context>, Json(query): Json<Purchases>) -> Json<RunResult> {
+    let products: Arc<[ProductId]> = query.products.iter().filter_map(|id| id.parse().ok()).collect();
+    let Purchases { accounts, count, is_paced, .. } = query;
+    let epoch = context.replica.read(|state| state.plan().epoch);
+    let numbers = Arc::new(numbers_of(&context));
     let run = Run::new(context);
-    let products: Vec<ProductId> = query.products.iter().filter_map(|id| id.parse().ok()).collect();
-    if products.is_empty() || query.accounts == 0 {
-        run.error("nothing_to_buy");
-        return Json(run.done(0, 0));
-    }
-    let epoch = run.context.replica.read(|state| state.plan().epoch);
-    let shared = Arc::new((numbers_of(&run.context), products, query.clone()));
-    let started = Instant::now();
-    let counts_from = started + Duration::from_millis(query.warm_up_ms);
-    let ends = counts_from + Duration::from_millis(query.run_ms);
-    let counted = Arc::new(AtomicU64::new(0));
-    let mut tasks = JoinSet::new();
-    for _ in 0..query.in_flight {
-        let run = run.clone();
-        let shared = shared.clone();
-        let counted = counted.clone();
-        tasks.spawn(async move {
-            let (numbers, products, query) = &*shared;
-            loop {
-                let turn = run.next.fetch_add(1, Ordering::Relaxed);
-                let over = if query.count > 0 { turn >= query.count } else { Instant::now() >= ends };
-                if over {
-                    return;
-                }
-                let Some(msisdn) = numbers.at(scattered(turn) % query.accounts) else { continue };
-                let product = products[usize::try_from(turn).unwrap_or_default() % products.len()];
-                let command = purchase(&run.context, msisdn, product, epoch, request(query.run, turn));
-                if query.is_paced {
-                    run.keep_pace().await;
-                }
-                let sent = Instant::now();
-                match run.propose(&command).await.map(|reply| reply.outcome) {
-                    Some(Outcome::Order(id)) => {
-                        let buffered = Instant::now();
-                        if turn < NAMED.0 * NAMED.1 && turn.is_multiple_of(NAMED.1) {
-                            run.orders.lock().push(id.to_string());
-                        }
-                        run.acknowledged.fetch_add(1, Ordering::Relaxed);
-                        if sent >= counts_from && (buffered <= ends || query.count > 0) {
-                            counted.fetch_add(1, Ordering::Relaxed);
-                            run.latency.lock().saturating_record(micros(buffered - sent));
-                        }
-                    }
-                    Some(Outcome::Refused(refusal)) => run.error(refusal.code()),
-                    _ => run.error("no_response"),
-                }
+    let done = run.repeat(count, move |run, turn| {
+        let msisdn = numbers.at(scattered(turn) % accounts);
+        let product = products[usize::try_from(turn).unwrap_or_default() % products.len()];
+        async move {
+            if is_paced {
+                run.keep_pace().await;
             }
-        });
-    }
-    while tasks.join_next().await.is_some() {}
-    let took = if query.count > 0 { millis(started.elapsed()) } else { query.run_ms };
-    Json(run.done(counted.load(Ordering::Relaxed), took))
+            run.apply(PURCHASE_STEP, turn, purchase(&run.context, msisdn?, product, epoch)).await.map(drop)
+        }
+    });
+    Json(done.await)
 }
 
-fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64, request: Request) -> CommandEnvelope {
-    CommandEnvelope::new(
-        Some(request),
-        Command::PlaceOrder(command::Purchase {
-            msisdn,
-            home: context.province,
-            epoch,
-            location: context.province,
-            product,
-            quantity: 1,
-            account: AccountSelector::Kind(AccountKind::StoredValue),
-            channel: Channel::App,
-            // No account of the benchmark has changed its password.
-            password_check: Some(PasswordCheck { verifier_version: 1, matches: true, by_owner: false }),
-            kind: command::PurchaseKind::Plain,
-        }),
-    )
-}
-
-/// Refunds the orders and returns the latencies for the old and for the new ones.
-async fn refunds(State(context): State<Context>, Json(query): Json<Refunds>) -> Json<Result<[Latency; 2], String>> {
-    let mut latencies = [new_histogram(), new_histogram()];
-    for (side, id) in query.old.iter().zip(&query.new).flat_map(|(old, new)| [(0, old), (1, new)]) {
-        let Ok(order) = id.parse::<OrderId>() else { return Json(Err(format!("{id} is not an order id"))) };
-        if context.replica.read(|state| state.may_be_cold(order.into())) != (side == 0) {
-            return Json(Err(format!("{id} is in memory although it is old, or evicted although it is new")));
-        }
-        let operation =
-            Command::RefundOrder(command::RefundOrder { order, amount: Money::fen(1), note: String::new() });
-        let sent = Instant::now();
-        match context.replica.propose(CommandEnvelope::new(Some(request(REFUND_RUN, order.bits())), operation)).await {
-            Ok(Reply { outcome: Outcome::Refund(..), .. }) => latencies[side].saturating_record(micros(sent.elapsed())),
-            other => return Json(Err(format!("{id} is not refunded: {other:?}"))),
-        }
-    }
-    Json(Ok(latencies.map(|latency| Latency::of(&latency))))
+fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64) -> Command {
+    Command::PlaceOrder(command::Purchase {
+        msisdn,
+        home: context.province,
+        epoch,
+        location: context.province,
+        product,
+        quantity: 1,
+        account: AccountSelector::Kind(AccountKind::StoredValue),
+        channel: Channel::App,
+        password_check: Some(RIGHT_PASSWORD),
+        kind: command::PurchaseKind::Plain,
+    })
 }
 
 async fn snapshot(State(context): State<Context>) -> Json<serde_json::Value> {
@@ -455,12 +396,22 @@ async fn state(State(context): State<Context>) -> Json<Rows> {
             effects: rows.effects as u64,
             requests: state.cold_counts().hot_replies as u64,
             has_cold_policy: state.cold_policy().is_some(),
-            cold_requests: state.cold_counts().requests as u64,
             cdr_files: state.cdr_files_after(0).filter(|row| row.rendered.is_none()).count() as u64,
             index: state.index(),
             now_ms: state.now().0,
         }
     }))
+}
+
+/// Returns the size of the encoded state, in bytes.
+async fn state_bytes(State(context): State<Context>) -> Json<usize> {
+    let view = context.replica.read(mpss_domain::State::clone);
+    let encoded = tokio::task::spawn_blocking(move || {
+        let mut bytes = Vec::new();
+        encode_onto(&view, &mut bytes);
+        bytes.len()
+    });
+    Json(encoded.await.expect("encoding does not panic"))
 }
 
 fn numbers_of(context: &Context) -> Subscribers {

@@ -2,11 +2,12 @@
 //! acknowledged amount. More would mean a duplicate purchase, less a lost one.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use mpss_client::yuan;
 use mpss_harness::launcher::{Ledgers, TrialBalance};
 
-use super::http_load;
+use super::http_load::{self, REFUND, UNKNOWN};
 use super::http1::ID_BYTES;
 use super::latency::figure;
 use super::processes::Province;
@@ -16,12 +17,15 @@ use crate::command_line::{Failure, Paint, Printer};
 
 /// Number of connections that read the orders.
 const READERS: usize = 192;
+/// Time for the replicas to reach one log index, and for the clearing to net to zero.
+const SETTLING_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The acknowledged purchases, to be compared with the ledger.
 #[derive(Default)]
 pub(super) struct AcknowledgedPurchases {
     purchases: u64,
-    /// Number of purchases that timed out, each of which may have been applied.
+    refunds: u64,
+    /// Number of purchases without a final response, each of which may have been applied.
     unknown: u64,
     orders: Vec<[u8; ID_BYTES]>,
 }
@@ -30,28 +34,37 @@ impl AcknowledgedPurchases {
     /// Adds one measurement.
     pub(super) fn bought(&mut self, done: &RunResult, orders: Vec<[u8; ID_BYTES]>) {
         self.purchases += done.acknowledged;
-        self.unknown += done.errors.get("timed_out").copied().unwrap_or(0);
-        self.unknown += done.errors.get("no_response").copied().unwrap_or(0);
+        self.refunds += done.by_kind.get(REFUND).unwrap_or(&0);
+        self.unknown += UNKNOWN.iter().filter_map(|name| done.errors.get(*name)).sum::<u64>();
         self.orders.extend(orders);
     }
 
+    pub(super) const fn purchases(&self) -> u64 {
+        self.purchases
+    }
+
+    /// Returns the number of acknowledged orders that their groups do not show as paid.
+    async fn missing(&self, province: &Province) -> std::io::Result<u64> {
+        let mut found = 0;
+        for group in province.groups() {
+            let issuer = format!("-{}-", group.id);
+            let is_own = |id: &[u8; ID_BYTES]| String::from_utf8_lossy(id).contains(&issuer);
+            let orders: Vec<_> = self.orders.iter().copied().filter(is_own).collect();
+            let endpoints: Vec<_> =
+                group.nodes.iter().cycle().take(READERS).map(|node| group.as_auditor(node)).collect();
+            found += orders.len() as u64 - http_load::missing(&endpoints, &orders).await?;
+        }
+        Ok(self.orders.len() as u64 - found)
+    }
+
     /// Reads all orders and the trial balance, and compares them with the acknowledged purchases.
-    pub(super) async fn check(
-        &self,
-        province: &Province,
-        shop: &Shop,
-        price: i64,
-        printer: &mut Printer,
-    ) -> Result<(), Failure> {
+    pub(super) async fn check(&self, province: &Province, shop: &Shop, printer: &mut Printer) -> Result<(), Failure> {
         let mut violations = Vec::new();
         let distinct: BTreeSet<_> = self.orders.iter().collect();
         if distinct.len() != self.orders.len() {
             violations.push(format!("{} acknowledged orders have only {} ids", self.orders.len(), distinct.len()));
         }
-        let endpoints: Vec<_> =
-            province.nodes.iter().cycle().take(READERS).map(|node| province.as_auditor(node)).collect();
-        let missing = http_load::missing(&endpoints, &self.orders).await;
-        match missing {
+        match self.missing(province).await {
             Ok(0) => printer.line(format!(
                 "  {} orders acknowledged over HTTP were read: none is missing",
                 figure(self.orders.len() as u64)
@@ -60,14 +73,13 @@ impl AcknowledgedPurchases {
                 .push(format!("{missing} of {} acknowledged orders are missing or not paid", self.orders.len())),
             Err(error) => violations.push(format!("orders could not be looked up: {error}")),
         }
-        let ledgers = Ledgers::read(&province.cluster).await;
-        let trial_balance =
-            ledgers.trial_balances.get(&province.id).ok_or_else(|| Failure::check(ledgers.lagging.join("\n")))?;
+        let ledgers = Ledgers::settled(&province.cluster, SETTLING_TIMEOUT).await;
         violations.extend(ledgers.permanent_violations());
-        violations.extend(self.ledger_violations(trial_balance, shop, price));
+        violations.extend(ledgers.clearing.iter().cloned());
+        violations.extend(self.ledger_violations(ledgers.trial_balances.values(), shop));
         if violations.is_empty() {
-            let (debits, purchases) = (yuan(trial_balance.debits), figure(self.purchases));
-            printer.line(format!("  debits = credits = {debits}; SPs are owed exactly {purchases} purchases"));
+            let [purchases, refunds] = [self.purchases, self.refunds].map(figure);
+            printer.line(format!("  debits = credits; SPs are owed {purchases} purchases, less {refunds} refunds"));
             return Ok(());
         }
         for what in &violations {
@@ -78,11 +90,12 @@ impl AcknowledgedPurchases {
     }
 
     /// Compares what the SPs are owed with the acknowledged purchases.
-    fn ledger_violations(&self, trial_balance: &TrialBalance, shop: &Shop, price: i64) -> Option<String> {
+    fn ledger_violations<'a>(&self, groups: impl IntoIterator<Item = &'a TrialBalance>, shop: &Shop) -> Option<String> {
         let sps: BTreeSet<String> = shop.sps.iter().map(|sp| format!("sp_payable:{sp}")).collect();
-        let owed = -trial_balance.balance(|name| sps.contains(name));
-        let least = i128::from(self.purchases) * i128::from(price);
-        let most = least + i128::from(self.unknown) * i128::from(price);
+        let owed: i128 = groups.into_iter().map(|group| -group.balance(|name| sps.contains(name))).sum();
+        let price = i128::from(shop.price);
+        let least = (i128::from(self.purchases) - i128::from(self.refunds)) * price;
+        let most = least + i128::from(self.unknown) * price;
         (owed < least || owed > most).then(|| {
             let owed = yuan(owed);
             let least = yuan(least);
@@ -98,16 +111,16 @@ mod tests {
 
     #[test]
     fn lost_or_duplicate_purchase_is_detected() {
-        let shop = Shop { products: Vec::new(), roaming_products: Vec::new(), sps: vec!["S1".into()] };
+        let shop = Shop { price: 1, sps: vec!["S1".into()], ..Shop::default() };
         let trial_balance = |credit: i128| TrialBalance {
             accounts: [("sp_payable:S1".to_owned(), (0, credit)), ("sp_payable:S2".to_owned(), (0, 900))].into(),
             ..TrialBalance::default()
         };
-        let ten = AcknowledgedPurchases { purchases: 10, ..AcknowledgedPurchases::default() };
-        assert!(ten.ledger_violations(&trial_balance(10), &shop, 1).is_none());
-        assert!(ten.ledger_violations(&trial_balance(9), &shop, 1).is_some(), "lost");
-        assert!(ten.ledger_violations(&trial_balance(11), &shop, 1).is_some(), "twice");
+        let ten = AcknowledgedPurchases { purchases: 12, refunds: 2, ..AcknowledgedPurchases::default() };
+        assert!(ten.ledger_violations([&trial_balance(10)], &shop).is_none());
+        assert!(ten.ledger_violations([&trial_balance(9)], &shop).is_some(), "lost");
+        assert!(ten.ledger_violations([&trial_balance(11)], &shop).is_some(), "twice");
         let one_unknown = AcknowledgedPurchases { purchases: 10, unknown: 1, ..AcknowledgedPurchases::default() };
-        assert!(one_unknown.ledger_violations(&trial_balance(11), &shop, 1).is_none());
+        assert!(one_unknown.ledger_violations([&trial_balance(11)], &shop).is_none());
     }
 }

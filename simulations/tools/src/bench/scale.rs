@@ -8,9 +8,9 @@ use serde_json::json;
 
 use super::latency::figure;
 use super::many_accounts::{self, ManyAccounts};
-use super::measure::{query_leader, read, rows};
+use super::measure::{load, query_leader, read, rows};
 use super::processes::{Province, bench_url, usage_of};
-use super::proposer::{Load, Purchases, Rows, RunResult, millis};
+use super::proposer::{Purchases, Rows, RunResult, millis};
 use super::shop;
 use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 
@@ -18,8 +18,6 @@ use crate::command_line::{Align, BenchArguments, Failure, Printer, Table};
 const ORDERS_MAX: u64 = 100_000;
 /// Opening balance of each account, in fen.
 const BALANCE: i64 = 10_000;
-/// Number of commands in flight while accounts are opened.
-const IN_FLIGHT: usize = 1_024;
 /// Timeout for the SMS of all new accounts to be sent.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1_800);
 /// Timeout for a replica to catch up with its leader.
@@ -57,7 +55,7 @@ pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mu
     (scale.empty_resident_bytes, scale.empty_start_ms) = (resident, start);
 
     let started = Instant::now();
-    load(&province, accounts).await?;
+    load(&province, accounts, BALANCE).await?;
     printer.line(format!("  opened and funded in {} s", started.elapsed().as_secs()));
     wait_for_sms(&province).await?;
     printer.line(format!("  all SMS sent after {} s", started.elapsed().as_secs()));
@@ -71,29 +69,17 @@ pub(super) async fn measure(arguments: &BenchArguments, dir: &Path, printer: &mu
     Ok(scale)
 }
 
-async fn load(province: &Province, accounts: u64) -> Result<(), Failure> {
-    let load = Load { accounts, balance: BALANCE, in_flight: IN_FLIGHT };
-    let done: RunResult = query_leader(province, "/bench/load", &load).await?;
-    if done.acknowledged != accounts {
-        return Err(Failure::check(format!(
-            "{} of {accounts} accounts were opened: {:?}",
-            done.acknowledged, done.errors
-        )));
-    }
-    Ok(())
-}
-
 /// Returns the number of open orders and the memory of each in bytes, including its payment, webhook and response. It
 /// uses a small province, because next to gigabytes of accounts the allocator's slack would hide the difference.
 async fn open_orders(arguments: &BenchArguments, dir: &Path, orders: u64) -> Result<(u64, u64), Failure> {
     let province = Province::start(arguments, dir, 1).await?;
     let number = follower(&province).await?;
-    load(&province, orders).await?;
+    load(&province, orders, BALANCE).await?;
     let shop = shop::open(&province, 1).await?;
     wait_for_sms(&province).await?;
     let (_, without, _) = fresh_start(&province, number).await?;
     province.caller.put(&[province.cluster.sp_url()], "/simulator/sps/bench-1-0", &json!({ "mode": "silent" })).await?;
-    let request = Purchases { is_paced: false, run: 2, ..Purchases::counted(&shop, orders, orders) };
+    let request = Purchases { is_paced: false, ..Purchases::counted(&shop, orders, orders) };
     let open = query_leader::<RunResult>(&province, "/bench/purchases", &request).await?.acknowledged;
     webhooks_only(&province, open).await?;
     let (_, with, _) = fresh_start(&province, number).await?;
@@ -127,12 +113,7 @@ pub(super) async fn fresh_start(province: &Province, number: u64) -> Result<(u64
     let target = rows(province).await?.index;
     caught_up(province, number, target).await?;
     let node = province.node(number);
-    let url = &[bench_url(node)];
-    let outcome = province.caller.post(url, "/bench/snapshot", &json!({})).await?;
-    if !outcome.is_success() || outcome.body["error"].is_string() {
-        return Err(Failure::check(format!("no snapshot: {outcome}")));
-    }
-    let snapshot = outcome.body["took_ms"].as_u64().unwrap_or_default();
+    let snapshot = province.snapshot(node).await?;
     let started = millis(province.restart(number).await?);
     caught_up(province, number, target).await?;
     Ok((snapshot, usage_of(node).resident_bytes, started))

@@ -9,13 +9,14 @@ use mpss_harness::launcher::Node;
 use serde::Serialize;
 use serde_json::json;
 
+use super::http_load;
 use super::latency::{figure, per_second, ratio};
-use super::measure::{Bench, read, wait_for_eviction_policy};
-use super::processes::{Province, bench_url};
+use super::measure::{Bench, read};
+use super::mix::WALLET;
+use super::processes::{Province, SERVING, bench_url};
 use super::proposer::{Purchases, RunResult, ScrubRequest, millis};
 use super::reconcile::AcknowledgedPurchases;
 use super::scale::{follower, fresh_start};
-use super::{PRICE, http_load, shop};
 use crate::command_line::{BenchArguments, Failure, Printer};
 
 /// Whether the scrub runs in each round. The order is symmetric, so that the journal's growth favours neither side.
@@ -42,17 +43,16 @@ pub(super) async fn measure(
 ) -> Result<ScrubCost, Failure> {
     printer.heading(format!("Scrub of {} orders; replicas: {}", figure(arguments.scrub_orders), arguments.replicas));
     // An order is written to the journal when it is evicted.
-    let province = Province::start_with(arguments, dir, arguments.replicas, false, &["journal.hot_ms = 1000"]).await?;
-    wait_for_eviction_policy(&province).await?;
+    let province =
+        Province::start_with(arguments, dir, arguments.replicas, &[SERVING], &["journal.hot_ms = 1000"]).await?;
     let bench = Bench { arguments, province: &province };
-    let (buyers, shop) =
-        (bench.load(arguments.accounts.into(), printer).await?, shop::open(&province, arguments.sps).await?);
+    let (buyers, shop) = bench.open_market(printer).await?;
     set_rates(&province, 0).await?;
     let fill = Purchases::counted(&shop, arguments.accounts.into(), arguments.scrub_orders);
     let filled: RunResult = bench.query_leader("/bench/purchases", &fill).await?;
     let mut proof = AcknowledgedPurchases::default();
     proof.bought(&filled, Vec::new());
-    wait_until_evicted(&bench).await?;
+    bench.wait_until_evicted().await?;
 
     let (node, default_rate) = (province.node(follower(&province).await?), ScrubOptions::default().bytes_per_second);
     let reindex_ms = reindex(&province, node, printer).await?;
@@ -61,10 +61,10 @@ pub(super) async fn measure(
 
     let mut sums = [0, 0];
     for is_scrubbing in ROUNDS {
-        let mut pool = bench.connect(arguments.connections).await?;
+        let mut pool = bench.connect(arguments.connections, WALLET).await?;
         let (started, before) =
             (Instant::now(), set_rates(&province, if is_scrubbing { default_rate } else { 0 }).await?);
-        let bought = http_load::buy(&mut pool, &bench.workload(&buyers, &shop)).await;
+        let bought = http_load::buy(&mut pool, &bench.workload(WALLET, &buyers, &shop)).await;
         let scrubbed = (set_rates(&province, 0).await? - before) / arguments.replicas;
         let rate = per_second(bought.done.counted, bought.done.counted_ms);
         printer.line(format!(
@@ -76,16 +76,12 @@ pub(super) async fn measure(
         ));
         sums[usize::from(is_scrubbing)] += rate;
         proof.bought(&bought.done, bought.orders);
-        wait_until_evicted(&bench).await?;
+        bench.wait_until_evicted().await?;
     }
     let rate_percent = sums[1] * 100 / u64::max(sums[0], 1);
     printer.line(format!("  purchases with the scrub: {rate_percent} % of the rate without"));
-    proof.check(&province, &shop, PRICE, printer).await?;
+    proof.check(&province, &shop, printer).await?;
     Ok(ScrubCost { orders: filled.acknowledged, pass_ms, unthrottled_pass_ms, reindex_ms, rate_percent })
-}
-
-async fn wait_until_evicted(bench: &Bench<'_>) -> Result<(), Failure> {
-    bench.until("orders are not evicted", |rows| rows.orders + rows.effects + rows.cdr_files == 0).await
 }
 
 /// Restarts `node` without its index, and returns the time until the index is rebuilt, in ms.

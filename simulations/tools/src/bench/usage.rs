@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use mpss_domain::ProvinceId;
 use mpss_server::telemetry::ProcessUsage;
 use serde::Serialize;
 
@@ -33,10 +34,15 @@ impl UsageDelta {
     pub(super) fn is_node(&self) -> bool {
         self.process != LOAD
     }
+
+    /// Returns the group of a node; `None` for the load generator.
+    pub(super) fn group(&self) -> Option<ProvinceId> {
+        self.process.split_once('-')?.0.parse().ok()
+    }
 }
 
 impl Usage {
-    /// Reads the usage of the running nodes of both provinces, and of this process.
+    /// Reads the usage of the running nodes of all groups, and of this process.
     pub(super) fn now(province: &Province) -> Self {
         let nodes = province.cluster.nodes().into_iter().filter(|node| node.is_running());
         let nodes = nodes.map(|node| (node.name().to_owned(), usage_of(&node)));

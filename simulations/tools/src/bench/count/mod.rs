@@ -14,12 +14,13 @@ use serde::Serialize;
 
 use self::callgrind::Callgrind;
 use self::limits::CostLimits;
-use super::http_load::{self, Buyers, HttpLoad, Pool};
+use super::http_load::{self, HttpLoad, Pool};
 use super::http1::Connection;
 use super::latency::{figure, thousandths};
 use super::measure::{Bench, rows, wait, wait_for_eviction_policy};
 use super::midnight::set_clocks;
-use super::processes::Province;
+use super::mix::{Buyers, Kind, Mix, WALLET};
+use super::processes::{HOME, Province, SERVING};
 use super::report;
 use super::shop::{self, Shop};
 use super::slow_clock;
@@ -132,13 +133,14 @@ async fn count_instructions(
     let (callgrind, purchases) = (Callgrind::new(dir)?, arguments.count_purchases.unwrap_or(COUNTED));
     let has_visitors = arguments.includes(Only::Roaming);
     printer.heading("Starting three replicas of each province under callgrind");
-    let province = Province::start_with(arguments, &dir.join("counted"), 3, has_visitors, &[]).await?;
+    let groups: &[u8] = if has_visitors { &[SERVING, HOME] } else { &[SERVING] };
+    let province = Province::start_with(arguments, &dir.join("counted"), 3, groups, &[]).await?;
     let mut market = Market::open(arguments, &province, purchases, Some(&callgrind), printer).await?;
     let sum = |nodes: &[NodeCost]| nodes.iter().map(|node| node.instructions).sum::<u64>();
     if arguments.includes(Only::Instructions) || has_visitors {
-        let local = market.count(&callgrind, ("local", 0), purchases, printer).await?;
+        let local = market.count(&callgrind, ("local", WALLET), purchases, printer).await?;
         if has_visitors {
-            let roaming = market.count(&callgrind, ("roaming", 100), purchases, printer).await?;
+            let roaming = market.count(&callgrind, ("roaming", Mix::Only(Kind::Roaming)), purchases, printer).await?;
             printer.line(format!("  roaming ÷ local, all nodes: {}", thousandths(sum(&roaming), sum(&local))));
             counts.roaming_percent_of_local = Some(sum(&roaming) * 100 / sum(&local).max(1));
             counts.nodes.insert("roaming", roaming);
@@ -202,6 +204,7 @@ struct Market<'a> {
     bench: Bench<'a>,
     buyers: Buyers,
     shop: Shop,
+    mix: Mix,
     /// The next midnight, which business time approaches but never reaches, and the time that remains until then.
     midnight: (LogTime, Duration),
     /// The factor by which the clocks of the nodes are slowed down.
@@ -217,14 +220,14 @@ impl<'a> Market<'a> {
         callgrind: Option<&Callgrind>,
         printer: &mut Printer,
     ) -> Result<Self, Failure> {
-        for province in province.with_home() {
+        for province in province.groups() {
             wait_for_eviction_policy(province).await?;
         }
         let midnight = (LogTime(rows(province).await?.now_ms).business_day().next().next().start(), 7 * FINAL);
         set_clocks(province, midnight.0, midnight.1).await?;
         let (bench, shop) = (Bench { arguments, province }, shop::open(province, arguments.sps).await?);
-        let buyers = Buyers { roaming_percent: 0, ..bench.open_accounts(accounts, 100, printer).await? };
-        let mut market = Self { bench, buyers, shop, midnight, slowdown: 1 };
+        let buyers = bench.open_accounts(accounts, accounts, printer).await?;
+        let mut market = Self { bench, buyers, shop, mix: WALLET, midnight, slowdown: 1 };
         market.evict().await?;
         match callgrind {
             Some(callgrind) => {
@@ -233,7 +236,7 @@ impl<'a> Market<'a> {
                 let slowed = slow_clock::command(factor, TokioClock::new().real_ms());
                 province.connect_smpp(&[slowed.to_vec(), callgrind.command()].concat(), &LONG_TIMEOUTS).await?;
                 // A pass of the scrub would count as the work of the purchases that it happens to meet.
-                for province in province.with_home() {
+                for province in province.groups() {
                     super::scrub::set_rates(province, 0).await?;
                 }
             }
@@ -249,10 +252,10 @@ impl<'a> Market<'a> {
     async fn warm_up(&mut self, purchases: u64) -> Result<Pool, Failure> {
         let arguments = self.bench.arguments;
         let connections = arguments.connections.min(u32::try_from(purchases / PER_CONNECTION_MIN).unwrap_or(u32::MAX));
-        let mut pool = self.bench.connect(connections).await?;
-        if self.buyers.roaming_percent > 0 {
-            let (usual, run) = (self.bench.workload(&self.buyers, &self.shop), ALL_TURNS * self.slowdown);
-            let load = HttpLoad { purchases_max: purchases, warm_up: Duration::ZERO, run, ..usual };
+        let mut pool = self.bench.connect(connections, self.mix).await?;
+        if self.mix != WALLET {
+            let (usual, run) = (self.bench.workload(self.mix, &self.buyers, &self.shop), ALL_TURNS * self.slowdown);
+            let load = HttpLoad { requests_max: purchases, warm_up: Duration::ZERO, run, ..usual };
             http_load::buy(&mut pool, &load).await;
         }
         self.buy(&mut pool, connections.max(arguments.sps).into()).await?;
@@ -263,16 +266,16 @@ impl<'a> Market<'a> {
     async fn count(
         &mut self,
         callgrind: &Callgrind,
-        (name, roaming_percent): (&str, u64),
+        (name, mix): (&str, Mix),
         purchases: u64,
         printer: &mut Printer,
     ) -> Result<Vec<NodeCost>, Failure> {
         printer.heading(format!("{} {name} purchases", figure(purchases)));
-        self.buyers.roaming_percent = roaming_percent;
+        self.mix = mix;
         let (mut pool, Bench { arguments, province }) = (self.warm_up(purchases).await?, self.bench);
         let (profiles, cluster) = (&arguments.profiles, &province.cluster);
         // The home province has no part in a local purchase.
-        let nodes = if roaming_percent == 0 { province.nodes.clone() } else { cluster.nodes() };
+        let nodes = if mix == WALLET { province.nodes.clone() } else { cluster.nodes() };
         let processes: Vec<_> = nodes.iter().map(|node| node.process.pid().expect("the node runs")).collect();
         processes.iter().copied().try_for_each(callgrind::begin)?;
         self.buy(&mut pool, purchases).await?;
@@ -302,10 +305,10 @@ impl<'a> Market<'a> {
     }
 
     /// Makes this many purchases and waits until their effects are complete and their rows are evicted.
-    async fn buy(&mut self, pool: &mut Pool, purchases_max: u64) -> Result<(), Failure> {
-        let usual = self.bench.workload(&self.buyers, &self.shop);
-        let bought = http_load::buy(pool, &HttpLoad { purchases_max, run: FINAL, ..usual }).await;
-        if bought.done.acknowledged != purchases_max {
+    async fn buy(&mut self, pool: &mut Pool, purchases: u64) -> Result<(), Failure> {
+        let usual = self.bench.workload(self.mix, &self.buyers, &self.shop);
+        let bought = http_load::buy(pool, &HttpLoad { requests_max: purchases, run: FINAL, ..usual }).await;
+        if bought.done.acknowledged != purchases {
             return Err(Failure::check(format!("not all purchases were accepted: {:?}", bought.done.errors)));
         }
         self.evict().await

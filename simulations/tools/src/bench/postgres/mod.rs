@@ -17,7 +17,7 @@ const PURCHASE: &str = "\\set buyer random(1, :accounts)\n\\set seller random(1,
 /// PostgreSQL refuses to run as root, so root runs it as `nobody`.
 const NOBODY: u32 = 65_534;
 /// Maximum number of connections. More would only slow PostgreSQL down, so a deployment would pool them.
-const CLIENTS_MAX: u32 = 64;
+pub(super) const CLIENTS_MAX: u32 = 64;
 /// Keeps checkpoints and cache misses out of the measurement.
 const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories= -c shared_buffers=1GB -c max_wal_size=16GB \
                         -c checkpoint_timeout=1h -c wal_keep_size=2GB";
@@ -26,10 +26,13 @@ const SETTINGS: &str = "-c listen_addresses=127.0.0.1 -c unix_socket_directories
 #[derive(Debug, Serialize)]
 pub(super) struct Postgres {
     pub(super) version: String,
+    pub(super) connections: u32,
     pub(super) per_second: u64,
     pub(super) latency: Latency,
     /// CPU time per purchase of all processes of the primary, in ns.
     pub(super) primary_ns: u64,
+    /// The same for the primary and both standbys.
+    pub(super) sum_ns: u64,
 }
 
 /// Runs the measurement in `dir`.
@@ -59,10 +62,10 @@ pub(super) fn measure(arguments: &BenchArguments, dir: &Path) -> Result<Postgres
     if waited_for != "2" {
         return Err(format!("{waited_for} of its 2 standbys are synchronous"));
     }
-    let before = cluster.primary_cpu_ms()?;
+    let before = cluster.cpu_ms()?;
     cluster
         .run("pgbench", &[&load[..], &["-T", &arguments.seconds.to_string(), "-l", "--log-prefix=latency"]].concat())?;
-    let cpu_ms = cluster.primary_cpu_ms()?.saturating_sub(before);
+    let after = cluster.cpu_ms()?;
 
     let mut latency = new_histogram();
     for entry in std::fs::read_dir(dir).map_err(|error| error.to_string())?.flatten() {
@@ -77,8 +80,16 @@ pub(super) fn measure(arguments: &BenchArguments, dir: &Path) -> Result<Postgres
         }
     }
     let version = format!("PostgreSQL {}", cluster.run("psql", &["-Atc", "SHOW server_version"])?);
-    let primary_ns = cpu_ms * 1_000_000 / latency.len().max(1);
-    Ok(Postgres { version, primary_ns, per_second: latency.len() / arguments.seconds, latency: Latency::of(&latency) })
+    let each_ns = |(before, after): (&u64, &u64)| after.saturating_sub(*before) * 1_000_000 / latency.len().max(1);
+    let servers_ns: Vec<u64> = before.iter().zip(&after).map(each_ns).collect();
+    Ok(Postgres {
+        version,
+        connections,
+        per_second: latency.len() / arguments.seconds,
+        latency: Latency::of(&latency),
+        primary_ns: servers_ns[0],
+        sum_ns: servers_ns.iter().sum(),
+    })
 }
 
 /// PostgreSQL servers in one directory. They stop on drop.
@@ -109,19 +120,24 @@ impl Cluster {
         self.run("pg_ctl", &["-D", name, "-o", &options, "-l", &format!("{name}.log"), "-w", "start"]).map(drop)
     }
 
-    /// Returns the CPU time of the primary's postmaster and of its children, running or ended, in ms.
-    fn primary_cpu_ms(&self) -> Result<u64, String> {
+    /// Returns the CPU time of each server, in ms. The first is the primary.
+    fn cpu_ms(&self) -> Result<Vec<u64>, String> {
         // A backend that ends during the reading would be missed, so those of `pgbench` get time to end.
         std::thread::sleep(std::time::Duration::from_millis(500));
+        self.started.iter().map(|name| self.server_cpu_ms(name)).collect()
+    }
+
+    /// Returns the CPU time of a server's postmaster and of its children, running or ended, in ms.
+    fn server_cpu_ms(&self, name: &str) -> Result<u64, String> {
         let file =
-            std::fs::read_to_string(self.dir.join("primary/postmaster.pid")).map_err(|error| error.to_string())?;
+            std::fs::read_to_string(self.dir.join(name).join("postmaster.pid")).map_err(|error| error.to_string())?;
         let postmaster = file.lines().next().unwrap_or_default();
         let ticks = |process: std::fs::DirEntry| {
             let stat = std::fs::read_to_string(process.path().join("stat")).ok()?;
             // The parent is field 4 of proc(5), and the times are 14 to 17. The first after the name is field 3.
             let fields: Vec<_> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-            let is_primary = process.file_name() == postmaster || fields.get(1) == Some(&postmaster);
-            let times = fields.get(11..15).filter(|_| is_primary)?;
+            let is_server = process.file_name() == postmaster || fields.get(1) == Some(&postmaster);
+            let times = fields.get(11..15).filter(|_| is_server)?;
             times.iter().map(|ticks| ticks.parse::<u64>().ok()).sum::<Option<u64>>()
         };
         let all: u64 = std::fs::read_dir("/proc").map_err(|error| error.to_string())?.flatten().filter_map(ticks).sum();

@@ -1,18 +1,16 @@
 //! The benchmark report as an HTML page.
 
-use super::Report;
+use super::{FESTIVAL_PEAK, OPEN_LOOP, Report, per_core, times};
+use crate::bench::days::Days;
 use crate::bench::latency::{Latency, figure, ms, ratio, thousandths};
 use crate::bench::measure::{DRAIN_LIMIT, Measurement};
 use crate::bench::page::{Bar, Goal, Page, Section, bars, time_series};
-use crate::bench::proposer::RunResult;
+use crate::bench::proposer::counts_text;
 
-/// Purchases per second of a province during a festival.
-const FESTIVAL_PEAK: u64 = 19_000;
-/// CPU time per purchase at which two cores reach [`FESTIVAL_PEAK`], in ns.
-const BUSIEST_NS_MAX: u64 = 2_000_000_000 / FESTIVAL_PEAK;
-/// Goal for the CPU time of PostgreSQL's primary, in percent of that of the busiest node.
-const POSTGRES_PERCENT_MIN: u64 = 300;
-/// Goal for the time from the last response of the measurement `sms` until the outbox is empty, in ms.
+/// Goals for the CPU time of a mixed and of a national purchase, in percent of that of a wallet purchase.
+const MIX_PERCENT_MAX: u64 = 200;
+const NATIONAL_PERCENT_MAX: u64 = 300;
+/// Goal for the time from the last response of the open loop until the outbox is empty, in ms.
 const DRAIN_MS_MAX: u64 = 2_000;
 /// Goals during an overload: goodput and CPU time in percent of the peak's, and the p99 of callers that back off.
 const GOODPUT_PERCENT_MIN: u64 = 90;
@@ -25,27 +23,36 @@ impl Report {
         let (peak, disk) = (self.peak(), &self.durable_writes);
         let mut sections = vec![self.cpu(), self.throughput(), self.outbox()];
         sections.extend(self.overload_section());
+        sections.extend(self.days.iter().flat_map(Days::sections));
         sections.extend(self.measured.iter().filter(|measured| !measured.seconds.is_empty()).map(latency));
         Page {
             title: "MPSS benchmark",
             violation: self.violations.clone(),
             tiles: vec![
-                ("Purchases/s on this machine", figure(peak.purchases_per_second)),
+                ("Mixed purchases/s on this machine", figure(peak.purchases_per_second)),
                 ("Latency at that rate, 99th percentile", milliseconds(peak.done.latency.p99_us)),
                 ("Busiest node, per purchase", microseconds(peak.busiest_ns)),
-                ("On 2 cores, extrapolated", figure(peak.on_two_cores)),
-                ("On 4 cores, extrapolated", figure(peak.on_four_cores)),
-                (
-                    "PostgreSQL's CPU ÷ the node's",
-                    self.postgres_cpu_percent.map_or_else(|| "not run".to_owned(), times),
-                ),
+                ("All nodes, per purchase", microseconds(peak.sum_ns)),
+                ("Purchases/s per core, extrapolated", figure(per_core(peak.busiest_ns))),
+                ("Cores for a festival, extrapolated", self.cores()),
             ],
             settings: vec![
                 ("Processor", self.processor.clone()),
                 ("Disk", format!("{} durable writes of 4 KiB per second", figure(disk.per_second))),
-                ("Nodes", "three per province, with production settings, on one machine with the load".to_owned()),
-                ("Buyers", format!("{} accounts, {} % roaming", figure(self.accounts.into()), self.roaming_percent)),
-                ("Partners", format!("{} SPs, {} ms to the SMSC", self.sps, self.smsc_delay_ms)),
+                ("Nodes", "three per group, with production settings, on one machine with the load".to_owned()),
+                (
+                    "Buyers",
+                    format!("{} subscribers, under the policy payment-institution", figure(self.accounts.into())),
+                ),
+                ("Mix", counts_text(&peak.done.by_kind)),
+                (
+                    "Partners",
+                    format!(
+                        "{} SPs, {} ms to the SMSC, {} ms to the rails",
+                        self.sps, self.smsc_delay_ms, self.rail_delay_ms
+                    ),
+                ),
+                ("Festival", format!("{} mixed purchases per second", figure(FESTIVAL_PEAK))),
             ],
             goals: self.goals(),
             sections,
@@ -53,23 +60,17 @@ impl Report {
     }
 
     fn goals(&self) -> Vec<Goal> {
-        let peak = self.peak();
-        let mut goals = vec![
-            Goal::at_most("CPU per purchase, busiest node", peak.busiest_ns, BUSIEST_NS_MAX, microseconds),
-            Goal::at_least("Purchases/s on 2 cores, extrapolated", peak.on_two_cores, FESTIVAL_PEAK, figure),
-            Goal::at_least("Purchases/s on 4 cores, extrapolated", peak.on_four_cores, FESTIVAL_PEAK, figure),
+        let ratios = [
+            ("Mixed ÷ wallet purchase, busiest node", self.mix_percent_of_wallet, MIX_PERCENT_MAX),
+            ("National ÷ local purchase, all nodes", self.national_percent_of_wallet, NATIONAL_PERCENT_MAX),
         ];
-        if let Some(value) = self.postgres_cpu_percent {
-            goals.push(Goal::at_least(
-                "CPU of PostgreSQL's primary ÷ busiest node",
-                value,
-                POSTGRES_PERCENT_MIN,
-                times,
-            ));
-        }
-        if let Some(sms) = self.measured.iter().find(|measured| measured.name == "sms") {
-            let after_ms = sms.drain.empty_after_ms.unwrap_or(u64::MAX);
-            goals.push(Goal::at_most("SMS: time until the outbox is empty", after_ms, DRAIN_MS_MAX, drain_time));
+        let mut goals: Vec<_> = ratios
+            .into_iter()
+            .filter_map(|(name, value, most)| Some(Goal::at_most(name, value?, most, times)))
+            .collect();
+        if let Some(open_loop) = self.named(OPEN_LOOP) {
+            let after_ms = open_loop.drain.empty_after_ms.unwrap_or(u64::MAX);
+            goals.push(Goal::at_most("Open loop: time until the outbox is empty", after_ms, DRAIN_MS_MAX, drain_time));
         }
         if let Some(overload) = &self.overload {
             let (cpu, p99) = (overload.busiest_cpu_percent, overload.backing_off.latency.p99_us);
@@ -85,16 +86,18 @@ impl Report {
     fn cpu(&self) -> Section {
         let mut groups: Vec<Vec<Bar>> = self.measured.iter().map(node_bars).collect();
         if let Some(postgres) = &self.postgres {
-            groups.push(vec![Bar {
-                name: "PostgreSQL's primary".to_owned(),
-                value: postgres.primary_ns,
-                is_strong: true,
-            }]);
+            let servers =
+                [("primary", postgres.primary_ns, true), ("standbys", postgres.sum_ns - postgres.primary_ns, false)];
+            groups.push(
+                servers
+                    .map(|(name, value, is_strong)| Bar { name: format!("PostgreSQL: {name}"), value, is_strong })
+                    .into(),
+            );
         }
         let title = "CPU time per purchase";
-        let lead = "Until all SMS, receipts, webhooks and closed CDR files are complete. The busiest node is coloured. \
-                    Province 44 sells, and province 51 is the home of its visitors.";
-        Section { plot: bars(title, &groups, Some(BUSIEST_NS_MAX), microseconds), ..Section::new(title, lead) }
+        let lead = "Until all SMS, receipts, webhooks, closed CDR files and evictions are complete. The busiest node is coloured. \
+                    Province 44 sells, 51 is the home of its visitors, and 00 is the national platform.";
+        Section { plot: bars(title, &groups, None, microseconds), ..Section::new(title, lead) }
     }
 
     fn throughput(&self) -> Section {
@@ -102,12 +105,11 @@ impl Report {
         let postgres = self.postgres.iter().map(|one| ("PostgreSQL", one.per_second, one.latency));
         let (mut rates, mut rows) = (Vec::new(), Vec::new());
         for (name, value, Latency { p50_us, p99_us, p999_us, max_us }) in ours.chain(postgres) {
-            let others =
-                self.measured.iter().find(|one| one.name == name).map_or_else(String::new, |one| errors(&one.done));
+            let others = self.named(name).map_or_else(String::new, |one| one.done.errors_text());
             rates.push(Bar { name: name.to_owned(), value, is_strong: true });
             rows.push(vec![name.to_owned(), figure(value), ms(p50_us), ms(p99_us), ms(p999_us), ms(max_us), others]);
         }
-        let lead = "Purchases per second on this machine. The measurements sms and spikes run at half the peak.";
+        let lead = "Purchases per second on this machine. The open loop runs at half the peak.";
         Section {
             plot: bars("Purchases per second", &[rates], None, figure),
             columns: vec!["Measurement", "Per second", "p50 ms", "p99 ms", "p99.9 ms", "Maximum ms", "Other responses"],
@@ -136,21 +138,15 @@ impl Report {
     }
 
     fn overload_section(&self) -> Option<Section> {
-        let all = &self.measured.iter().find(|measured| measured.name == "overload")?.done;
+        let all = &self.named("overload")?.done;
         let callers = [("All", all), ("Those that back off", &self.overload.as_ref()?.backing_off)];
-        let rows = callers.map(|(name, done)| vec![name.to_owned(), figure(done.acknowledged), errors(done)]);
+        let rows = callers.map(|(name, done)| vec![name.to_owned(), figure(done.acknowledged), done.errors_text()]);
         Some(Section {
             columns: vec!["Callers", "Accepted", "Other responses"],
             rows: rows.into(),
             ..Section::new("Overload", "Most callers send more than the peak and ignore Retry-After; a few obey it.")
         })
     }
-}
-
-/// Lists the responses that acknowledged no purchase.
-fn errors(done: &RunResult) -> String {
-    let counts: Vec<_> = done.errors.iter().map(|(error, count)| format!("{error}: {}", figure(*count))).collect();
-    counts.join(", ")
 }
 
 fn node_bars(measured: &Measurement) -> Vec<Bar> {
@@ -192,10 +188,6 @@ fn percent(value: u64) -> String {
     format!("{value} %")
 }
 
-fn times(percent: u64) -> String {
-    format!("{} ×", ratio(percent, 100))
-}
-
 /// Formats the time until the outbox was empty; `u64::MAX` stands for more than [`DRAIN_LIMIT`].
 fn drain_time(after_ms: u64) -> String {
     if after_ms == u64::MAX {
@@ -215,7 +207,8 @@ mod tests {
     use crate::bench::latency::Second;
     use crate::bench::measure::Drain;
     use crate::bench::page::texts;
-    use crate::bench::report::Overload;
+    use crate::bench::proposer::RunResult;
+    use crate::bench::report::{MIX, NATIONAL, Overload, WALLET};
     use crate::bench::spikes::Spike;
     use crate::bench::usage::UsageDelta;
 
@@ -239,8 +232,6 @@ mod tests {
             busiest: "44-1".to_owned(),
             busiest_ns: 125_000,
             sum_ns: 250_000,
-            on_two_cores: 16_000,
-            on_four_cores: 32_000,
             read_index_rounds: None,
             drain: Drain { waiting: 900, empty_after_ms: None, backlog: 70 },
             done: RunResult::default(),
@@ -257,11 +248,13 @@ mod tests {
             processor: MARKUP.to_owned(),
             accounts: 1_000,
             sps: 10,
-            roaming_percent: 10,
+            rail_delay_ms: 100,
             smsc_delay_ms: 20,
             durable_writes: DurableWrites { per_second: 2_000, latency: Latency::default() },
-            measured: vec![measurement("peak", None), measurement("sms", Some(spikes)), measurement("overload", None)],
-            hot_sp_percent: None,
+            measured: vec![measurement(MIX, None), measurement(OPEN_LOOP, Some(spikes)), measurement("overload", None)],
+            mix_percent_of_wallet: None,
+            national_percent_of_wallet: None,
+            platform_per_core: None,
             overload: Some(Overload {
                 goodput_percent: 90,
                 busiest_cpu_percent: 111,
@@ -269,9 +262,8 @@ mod tests {
                 backing_off: RunResult::default(),
             }),
             postgres: None,
-            postgres_cpu_percent: Some(310),
             midnight: None,
-            long_run: None,
+            days: None,
             scrub: None,
             scale: None,
             violations: Some(MARKUP.to_owned()),
@@ -280,11 +272,15 @@ mod tests {
 
     #[test]
     fn each_goal_is_met_or_missed() {
-        let page = report().page();
+        let mut report = report();
+        report.measured.push(Measurement { busiest_ns: 100_000, ..measurement(WALLET, None) });
+        report.measured.push(Measurement { sum_ns: 800_000, ..measurement(NATIONAL, None) });
+        report.compare_kinds();
+        let page = report.page();
         let mut verdicts = texts(&page, "span");
         verdicts.retain(|text| matches!(text.as_str(), "met" | "missed"));
-        assert_eq!(verdicts, ["missed", "missed", "met", "met", "missed", "met", "missed", "met"]);
-        assert_eq!(texts(&page, "td")[..5], ["125.0 µs", "≤ 105.2 µs", "", "16 000", "≥ 19 000"]);
+        assert_eq!(verdicts, ["met", "missed", "missed", "met", "missed", "met"]);
+        assert_eq!(texts(&page, "td")[..5], ["1.25 ×", "≤ 2.00 ×", "", "3.20 ×", "≤ 3.00 ×"]);
     }
 
     #[test]
@@ -309,6 +305,6 @@ mod tests {
         let page = report().page();
         assert!(!page.to_string().contains("<script"));
         assert_eq!([&texts(&page, "p")[0], &texts(&page, "dd")[0]], [MARKUP; 2]);
-        assert!(texts(&page, "text").contains(&format!("peak: {MARKUP}")));
+        assert!(texts(&page, "text").contains(&format!("mix: {MARKUP}")));
     }
 }

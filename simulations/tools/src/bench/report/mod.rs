@@ -4,19 +4,29 @@ use std::path::Path;
 
 use serde::Serialize;
 
+use super::days::Days;
 use super::disk::DurableWrites;
 use super::latency::{Latency, figure, ms, ratio, thousandths};
-use super::long_run::LongRun;
 use super::measure::{DRAIN_LIMIT, Drain, Measurement};
 use super::midnight::Midnight;
 use super::postgres::Postgres;
-use super::proposer::RunResult;
+use super::proposer::{RunResult, counts_text};
 use super::scale::Scale;
 use super::scrub::ScrubCost;
 use super::usage::processor;
 use crate::command_line::{Align, BenchArguments, Failure, Paint, Printer, Table};
 
 mod html;
+
+/// The names of the measurements that others are compared with.
+pub(super) const MIX: &str = "mix";
+pub(super) const WALLET: &str = "wallet";
+pub(super) const NATIONAL: &str = "national";
+pub(super) const OPEN_LOOP: &str = "open-loop";
+/// Wallet purchases over as many connections as PostgreSQL gets.
+pub(super) const POOLED: &str = "wallet-pooled";
+/// The largest province's share of the highest payment peak on record, in purchases per second.
+const FESTIVAL_PEAK: u64 = 23_000;
 
 /// An overload compared with the peak.
 #[derive(Debug, Serialize)]
@@ -36,19 +46,21 @@ pub(super) struct Report {
     processor: String,
     accounts: u32,
     sps: u32,
-    roaming_percent: u64,
+    rail_delay_ms: u64,
     smsc_delay_ms: u64,
     durable_writes: DurableWrites,
-    /// The measurements, under their names in `--only`. The first is the peak.
+    /// The measurements, under their names in `--only`. The first is the mix, whose rate is the peak.
     measured: Vec<Measurement>,
-    /// The rate with one hot SP, in percent of the peak.
-    hot_sp_percent: Option<u64>,
+    /// CPU time of the busiest node per mixed purchase, in percent of that per wallet purchase.
+    mix_percent_of_wallet: Option<u64>,
+    /// CPU time of all nodes per national purchase, in percent of that per wallet purchase.
+    national_percent_of_wallet: Option<u64>,
+    /// National purchases per second that would use one core of each of the platform's machines.
+    platform_per_core: Option<u64>,
     overload: Option<Overload>,
-    postgres: Option<Postgres>,
-    /// CPU time per purchase of PostgreSQL's primary, in percent of that of the busiest node at the peak.
-    postgres_cpu_percent: Option<u64>,
+    pub(super) postgres: Option<Postgres>,
     pub(super) midnight: Option<Midnight>,
-    pub(super) long_run: Option<LongRun>,
+    pub(super) days: Option<Days>,
     pub(super) scrub: Option<ScrubCost>,
     pub(super) scale: Option<Scale>,
     /// The discrepancy that the reconciliation found, if any.
@@ -61,16 +73,17 @@ impl Report {
             processor: processor(),
             accounts: arguments.accounts,
             sps: arguments.sps,
-            roaming_percent: arguments.roaming_percent,
+            rail_delay_ms: arguments.rail_delay_ms,
             smsc_delay_ms: arguments.smsc_delay_ms,
             durable_writes,
             measured: Vec::new(),
-            hot_sp_percent: None,
+            mix_percent_of_wallet: None,
+            national_percent_of_wallet: None,
+            platform_per_core: None,
             overload: None,
             postgres: None,
-            postgres_cpu_percent: None,
             midnight: None,
-            long_run: None,
+            days: None,
             scrub: None,
             scale: None,
             violations: None,
@@ -106,11 +119,10 @@ impl Report {
             ));
         }
         let [busiest, sum] = [measured.busiest_ns, measured.sum_ns].map(|ns| ratio(ns, 1_000));
-        let [two, four] = [measured.on_two_cores, measured.on_four_cores].map(figure);
-        printer.line(format!(
-            "    busiest node {}: {busiest} µs, or {two} per second on two cores and {four} on four; all nodes: {sum} µs",
-            measured.busiest
-        ));
+        printer.line(format!("    busiest node {}: {busiest} µs; all nodes: {sum} µs", measured.busiest));
+        if done.by_kind.len() > 1 {
+            printer.line(format!("    {}", counts_text(&done.by_kind)));
+        }
         if let Some(rounds) = measured.read_index_rounds {
             printer.line(format!("    ReadIndex rounds per purchase: {}", thousandths(rounds, done.acknowledged)));
         }
@@ -120,8 +132,7 @@ impl Report {
             .map_or_else(|| printer.paint(Paint::Warning, &behind), |ms| format!("empty after {} ms", figure(ms)));
         printer.line(format!("    outbox: {} effects at the last response, {drained}", figure(waiting)));
         if !done.errors.is_empty() {
-            let errors: Vec<_> = done.errors.iter().map(|(name, count)| format!("{name} {count}")).collect();
-            let errors = printer.paint(Paint::Warning, &errors.join(", "));
+            let errors = printer.paint(Paint::Warning, &done.errors_text());
             printer.line(format!("    other responses, retried where safe: {errors}"));
         }
         if let Some(spikes) = &measured.spikes {
@@ -133,10 +144,9 @@ impl Report {
         self.measured.push(measured);
     }
 
-    /// Prints all measurements as a table.
-    pub(super) fn print_table(&self, printer: &mut Printer) {
-        let headings =
-            ["per second", "p50 ms", "p99 ms", "max ms", "busiest µs", "all µs", "2 cores", "4 cores", "errors"];
+    /// Prints all measurements as a table, and their ratios.
+    pub(super) fn print_summary(&mut self, printer: &mut Printer) {
+        let headings = ["per second", "p50 ms", "p99 ms", "max ms", "busiest µs", "all µs", "per core", "errors"];
         let mut columns = vec![("", Align::Left)];
         columns.extend(headings.map(|heading| (heading, Align::Right)));
         let mut table = Table::new(&columns);
@@ -149,31 +159,82 @@ impl Report {
         };
         row("durable 4 KiB write", self.durable_writes.per_second, self.durable_writes.latency, &[]);
         if let Some(postgres) = &self.postgres {
-            row("PostgreSQL", postgres.per_second, postgres.latency, &[ratio(postgres.primary_ns, 1_000)]);
+            row(
+                "PostgreSQL",
+                postgres.per_second,
+                postgres.latency,
+                &[postgres.primary_ns, postgres.sum_ns].map(|ns| ratio(ns, 1_000)),
+            );
         }
         for measured in &self.measured {
             let cpu = [measured.busiest_ns, measured.sum_ns].map(|ns| ratio(ns, 1_000));
-            let counts = [measured.on_two_cores, measured.on_four_cores, measured.done.errors.values().sum()];
+            let counts = [per_core(measured.busiest_ns), measured.done.errors.values().sum()];
             let rest = [&cpu[..], &counts.map(figure)].concat();
             row(&measured.name, measured.purchases_per_second, measured.done.latency, &rest);
         }
         printer.table(&table);
+        self.compare_kinds();
+        self.print_ratios(printer);
+    }
+
+    fn named(&self, name: &str) -> Option<&Measurement> {
+        self.measured.iter().find(|measured| measured.name == name)
+    }
+
+    /// Compares the mix and the national purchase with the wallet purchase.
+    fn compare_kinds(&mut self) {
+        let percent =
+            |name, of: fn(&Measurement) -> u64| Some(of(self.named(name)?) * 100 / of(self.named(WALLET)?).max(1));
+        let mix = percent(MIX, |measured| measured.busiest_ns);
+        let national = percent(NATIONAL, |measured| measured.sum_ns);
+        let nodes = self.named(NATIONAL).into_iter().flat_map(|measured| &measured.processes);
+        let platform = nodes.filter(|used| used.group().is_some_and(|group| group.is_national()));
+        self.platform_per_core = platform.map(|used| per_core(used.purchase_ns)).min();
+        self.mix_percent_of_wallet = mix;
+        self.national_percent_of_wallet = national;
+    }
+
+    fn print_ratios(&self, printer: &mut Printer) {
+        if let Some(percent) = self.mix_percent_of_wallet {
+            printer.line(format!("  mixed ÷ wallet purchase, CPU of the busiest node: {}", times(percent)));
+        }
+        if let Some(percent) = self.national_percent_of_wallet {
+            printer.line(format!("  national ÷ local purchase, CPU of all nodes: {}", times(percent)));
+        }
+        if let Some((postgres, ours)) = self.postgres.as_ref().zip(self.named(POOLED)) {
+            printer.line(format!(
+                "  MPSS ÷ {} at {} connections: throughput {}, CPU of all nodes {}",
+                postgres.version,
+                postgres.connections,
+                times(ours.purchases_per_second * 100 / postgres.per_second.max(1)),
+                times(ours.sum_ns * 100 / postgres.sum_ns.max(1))
+            ));
+        }
+        let peak = figure(FESTIVAL_PEAK);
+        printer.line(format!(
+            "  extrapolated: {peak} mixed purchases a second use {} cores of the busiest node",
+            self.cores()
+        ));
+        if let Some(rate) = self.platform_per_core {
+            printer.line(format!(
+                "  extrapolated: the national platform sells {} a second for each core of a node",
+                figure(rate)
+            ));
+        }
+    }
+
+    /// Returns the number of cores that the busiest node would use for the mix at [`FESTIVAL_PEAK`].
+    fn cores(&self) -> String {
+        ratio(FESTIVAL_PEAK * self.peak().busiest_ns, 1_000_000_000)
     }
 
     pub(super) fn peak(&self) -> &Measurement {
-        self.measured.first().expect("the peak is measured first")
+        self.measured.first().expect("the mix is measured first")
     }
 
     /// Returns a figure of the latest measurement, in percent of that of the peak.
     fn percent_of_peak(&self, of: impl Fn(&Measurement) -> u64) -> u64 {
         self.measured.last().map_or(0, &of) * 100 / of(self.peak()).max(1)
-    }
-
-    /// Compares the latest measurement, which had one hot SP, with the peak.
-    pub(super) fn compare_hot(&mut self, printer: &mut Printer) {
-        let percent = self.percent_of_peak(|measured| measured.purchases_per_second);
-        printer.line(format!("    one SP has {percent} % of the rate of {} SPs", self.sps));
-        self.hot_sp_percent = Some(percent);
     }
 
     /// Compares the latest measurement, which was an overload, with the peak.
@@ -193,17 +254,15 @@ impl Report {
         ));
         self.overload = Some(Overload { goodput_percent, busiest_cpu_percent, sum_cpu_percent, backing_off });
     }
+}
 
-    /// Adds the PostgreSQL baseline and compares the peak with it.
-    pub(super) fn compare_postgres(&mut self, postgres: Postgres, printer: &mut Printer) {
-        let (rate, latency) = (postgres.per_second, postgres.latency);
-        let (p50, p99) = (ms(latency.p50_us), ms(latency.p99_us));
-        printer.line(format!("  {}: {} purchases/s, p50 {p50} ms, p99 {p99} ms", postgres.version, figure(rate)));
-        let (primary, busiest) = (postgres.primary_ns, self.peak().busiest_ns);
-        let (each, times) = (ratio(primary, 1_000), thousandths(primary, busiest));
-        printer.line(format!("  its primary takes {each} µs per purchase: {times} × the busiest node"));
-        (self.postgres, self.postgres_cpu_percent) = (Some(postgres), Some(primary * 100 / busiest.max(1)));
-    }
+/// Returns the purchases per second that would use one core, at this CPU time each.
+fn per_core(purchase_ns: u64) -> u64 {
+    1_000_000_000 / purchase_ns.max(1)
+}
+
+fn times(percent: u64) -> String {
+    format!("{}.{:02} ×", percent / 100, percent % 100)
 }
 
 /// Writes figures as JSON.

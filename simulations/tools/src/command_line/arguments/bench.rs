@@ -8,38 +8,35 @@ use clap::{Args, ValueEnum};
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss bench                                      the usual timed measurements, about six minutes
-  mpss bench --only peak --accounts 1000          a short run
-  mpss bench --only spikes                        ten minutes at half the peak, with the causes of spikes
+  mpss bench                                      the usual timed measurements, about ten minutes
+  mpss bench --only mix --accounts 1000           a short run
+  mpss bench --only wallet,national               the cost of a mixed and of a national purchase
+  mpss bench --only mix --days 150                also five months on a moved clock, with memory by day
   mpss bench --scale-accounts 1000000             also memory per account and start-up time
   mpss bench --scrub-orders 1000000               also the cost of the scrub and of reindexing
   mpss bench --count                              instructions and bytes of a purchase
   mpss bench --count --only roaming,handshake     instructions of roaming and of a TLS handshake
   mpss bench --json bench.json                    machine-readable figures")]
 pub(crate) struct BenchArguments {
-    /// Run only these measurements, separated by commas; without --count the peak is always measured
+    /// Run only these measurements, separated by commas; without --count the mix is always measured
     #[arg(long, value_name = "NAME", value_enum, value_delimiter = ',')]
     pub only: Vec<BenchMeasurement>,
 
-    /// Number of buying accounts
-    #[arg(long, value_name = "N", default_value_t = 400_000, value_parser = clap::value_parser!(u32).range(1..=20_000_000))]
+    /// Number of subscribers who buy
+    #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(100..=20_000_000))]
     pub accounts: u32,
 
     /// Length of each measurement, in seconds
-    #[arg(long, value_name = "S", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    #[arg(long, value_name = "S", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub seconds: u64,
 
-    /// Length of the measurement `sms`, in seconds
+    /// Length of the measurement `open-loop`, in seconds
     #[arg(long, value_name = "S", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
-    pub sms_seconds: u64,
+    pub open_loop_seconds: u64,
 
-    /// Length of the measurement `spikes`, in seconds
-    #[arg(long, value_name = "S", default_value_t = 600, value_parser = clap::value_parser!(u64).range(1..=3_600))]
-    pub spikes_seconds: u64,
-
-    /// Share of the purchases that visitors from a second province make; 0 starts no second province
-    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(0..=100))]
-    pub roaming_percent: u64,
+    /// Time that the simulated ISMP, bank and UPP take for a response, in ms
+    #[arg(long, value_name = "MS", default_value_t = 100, value_parser = clap::value_parser!(u64).range(0..=2_000))]
+    pub rail_delay_ms: u64,
 
     /// Time that the simulated SMSC takes for a response or a receipt, in ms
     #[arg(long, value_name = "MS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=5_000))]
@@ -49,13 +46,9 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "S", default_value_t = 2, value_parser = clap::value_parser!(u64).range(0..=600))]
     pub warm_up_seconds: u64,
 
-    /// HTTP connections; each has one purchase in flight
+    /// HTTP connections; each has one request in flight
     #[arg(long, value_name = "N", default_value_t = 512, value_parser = clap::value_parser!(u32).range(1..=4_096))]
     pub connections: u32,
-
-    /// Commands in flight at the proposer
-    #[arg(long, value_name = "N", default_value_t = 1_024, value_parser = clap::value_parser!(u32).range(1..=16_384))]
-    pub in_flight: u32,
 
     /// Nodes that the connections go to
     #[arg(long, value_enum, default_value_t = BenchTarget::Weight)]
@@ -74,17 +67,20 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=20_000_000))]
     pub scale_accounts: u32,
 
-    /// Also make this many purchases in one run, and measure memory, storage per purchase, and refunds of the oldest
-    /// orders; 0 skips it
-    #[arg(long, value_name = "N", default_value_t = 0)]
-    pub purchases: u64,
+    /// Also run the mix for this many days on a moved clock, and plot memory by day; 0 skips it
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=3_650))]
+    pub days: u32,
+
+    /// With --days: number of requests a day
+    #[arg(long, value_name = "N", default_value_t = 20_000, value_parser = clap::value_parser!(u64).range(100..=10_000_000))]
+    pub day_requests: u64,
 
     /// Also fill a journal with this many orders, and measure a scrub, an index rebuild, and purchases with and without
     /// the scrub; 0 skips it
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub scrub_orders: u64,
 
-    /// Replicas for --scale-accounts, --purchases and --scrub-orders; each needs its own memory and disk space
+    /// Replicas for --scale-accounts, --days and --scrub-orders; each needs its own memory and disk space
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=3))]
     pub replicas: u64,
 
@@ -93,7 +89,7 @@ pub(crate) struct BenchArguments {
     pub midnight: bool,
 
     /// Count the cost of a purchase instead of timing it: instructions, allocations, and bytes of log and disk
-    #[arg(long, conflicts_with_all = ["midnight", "scale_accounts", "purchases", "scrub_orders"])]
+    #[arg(long, conflicts_with_all = ["midnight", "scale_accounts", "days", "scrub_orders"])]
     pub count: bool,
 
     /// With --count: number of purchases under callgrind [default: 4096; 1024 in an unoptimised build]
@@ -128,8 +124,7 @@ pub(crate) struct BenchArguments {
 impl BenchArguments {
     /// Returns `true` if `measurement` is selected.
     pub(crate) fn includes(&self, measurement: BenchMeasurement) -> bool {
-        let is_default =
-            !matches!(measurement, BenchMeasurement::Spikes | BenchMeasurement::Roaming | BenchMeasurement::Handshake);
+        let is_default = !matches!(measurement, BenchMeasurement::Roaming | BenchMeasurement::Handshake);
         if self.only.is_empty() { is_default } else { self.only.contains(&measurement) }
     }
 }
@@ -137,23 +132,21 @@ impl BenchArguments {
 /// A measurement of the benchmark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum BenchMeasurement {
-    /// A closed loop of single purchases
-    Peak,
-    /// The same with one SP
-    HotSp,
-    /// Requests of 256 purchases
+    /// A closed loop of purchases on all rails, roaming and national ones, top-ups, refunds and wrong passwords
+    Mix,
+    /// Only local purchases from stored value
+    Wallet,
+    /// Only purchases of national products
+    National,
+    /// Requests of 256 wallet purchases
     Batches,
-    /// Local purchases proposed inside the leader, without HTTP
-    Proposer,
-    /// An open loop at half the peak: the latency of each second, and the time until the outbox is empty
-    Sms,
-    /// Only on request: the same for ten minutes, with a snapshot in the middle
-    Spikes,
+    /// The mix at half its peak: the latency of each second with the causes of spikes, and the outbox afterwards
+    OpenLoop,
     /// 3 500 connections at three times the peak that ignore Retry-After, and 64 that obey it
     Overload,
-    /// The peak with one follower killed
+    /// The mix with one follower killed
     NodeDown,
-    /// PostgreSQL with two standbys, if it is installed
+    /// Wallet purchases over 64 connections, and the same in PostgreSQL with two standbys, if it is installed
     Postgres,
     /// With --count: instructions and allocations of a local purchase on each node
     Instructions,
