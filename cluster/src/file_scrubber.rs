@@ -26,7 +26,7 @@ use crate::{framed_file, identity, incarnations};
 
 /// Size of one read from the log, in bytes.
 const READ_BYTES: u64 = 1 << 20;
-/// Time after which a snapshot that has not been replaced is reported.
+/// Time after which a snapshot is reported if its replacement is not even being written.
 const BUILD_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The files of a running replica, and their contents in memory.
@@ -164,10 +164,14 @@ impl FileScrubber {
         }
         drop(state);
         self.replica.raft.trigger().snapshot().await.map_err(|error| format!("{what}: {error}"))?;
+        let timeout = async {
+            self.replica.clock.sleep(BUILD_TIMEOUT).await;
+            self.snapshots.wait_until_idle().await;
+        };
         tokio::select! {
             biased;
             _ = published.changed() => pass.repaired(&what),
-            () = self.replica.clock.sleep(BUILD_TIMEOUT) => return Err(format!("{what}, and the new snapshot is not complete")),
+            () = timeout => return Err(format!("{what}, and the new snapshot is not complete")),
         }
         Ok(())
     }

@@ -224,7 +224,7 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
         Err(ProposeRefusal::Busy(100)),
         Err(ProposeRefusal::Unknown),
     ];
-    let chunk = ChunkHead { vote: vote(), transfer: 1, offset: 2, file_bytes: 3, crc32c: 4 };
+    let chunk = ChunkHead { vote: vote(), transfer: 1, last: None, offset: 2, file_bytes: 3, crc32c: 4 };
     vec![
         ("append", {
             let envelope = envelope(Kind::Append);
@@ -236,6 +236,7 @@ fn wire_samples() -> Vec<(&'static str, Vec<u8>)> {
         ("vote response", body(&VoteResponseMessage { vote: vote(), granted: true, last: None })),
         ("chunk", body(&chunk)),
         ("chunk responses", body(&[ChunkResponse::Continue, ChunkResponse::Restart, ChunkResponse::Installed(vote())])),
+        ("chunk loading", body(&ChunkResponse::Loading(5))),
         ("chunk refused", body(&ChunkResponse::HigherVote(vote()))),
         ("transfer", body(&LeaderTransferRequest { from: vote(), to: 3, last: Some(row_id(7)) })),
         (

@@ -263,7 +263,7 @@ impl RaftStateMachine<Types> for Machine {
         self.journal_store.flush().await.wait().await?;
         let (snapshots, journal_end) = (self.snapshots.clone(), snapshot.head.journal_end());
         let work = async move {
-            let state = file::load(&snapshots.disk, &snapshot).await?;
+            let state = file::load_with_progress(&snapshots.disk, &snapshot, snapshots.loaded_bytes.clone()).await?;
             snapshots.accept(snapshot).await?;
             Ok::<State, io::Error>(state)
         };
@@ -275,6 +275,7 @@ impl RaftStateMachine<Types> for Machine {
         if let Some(observer) = &self.observer {
             observer.installed(&self.shared.state.read());
         }
+        self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
         self.last_applied = meta.last_log_id;
         self.membership = meta.last_membership.clone();
         self.shared.applied.send_replace(index);

@@ -24,6 +24,7 @@ use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::file;
 use crate::snapshot::store::SnapshotStore;
+use crate::snapshot::transfers::Transfers;
 use crate::task_context::TaskContext;
 
 /// Delay after an applied entry before timers and digests are checked, so that a burst of entries causes one check.
@@ -42,6 +43,8 @@ const STATE_GROWTH_FACTOR: u64 = 4;
 const SCARCE_LOG_DIVISOR: u64 = 4;
 /// Divisor of `snapshot_log_bytes` that gives the amount of log kept for lagging replicas.
 const KEPT_LOG_DIVISOR: u64 = 4;
+/// Amount of log that is purged at once, in bytes. Freeing gigabytes would stall the appends.
+const PURGE_STEP_BYTES: u64 = 256 << 20;
 
 /// Leader task that fires timers and compares digests.
 #[derive(Clone)]
@@ -151,16 +154,31 @@ impl Timekeeper {
 }
 
 /// Task that triggers snapshots by log size and time, and purges the log that they cover.
+///
+/// A snapshot waits until the log has grown in proportion to the last one (decision 0117), unless the backup requests it
+/// or disk space is scarce.
 #[derive(Clone)]
 pub(crate) struct SnapshotScheduler {
     pub(crate) replica: TaskContext,
     pub(crate) shared: Arc<Shared>,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Arc<SnapshotStore>,
+    pub(crate) transfers: Arc<Transfers>,
     pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) scope: Arc<NodeScope>,
     pub(crate) options: ReplicaOptions,
     pub(crate) backup_progress: Arc<parking_lot::Mutex<BackupProgress>>,
+}
+
+/// Progress of the compaction of the log. All fields are log indexes.
+#[derive(Default)]
+struct Purge {
+    /// The last entry to purge.
+    target: Option<u64>,
+    /// The last entry that openraft has been told to purge.
+    requested: Option<u64>,
+    /// The last entry of the snapshot before the current one.
+    previous_snapshot: u64,
 }
 
 impl SnapshotScheduler {
@@ -172,6 +190,7 @@ impl SnapshotScheduler {
         let mut has_compacted = false;
         // The limit at which the last snapshot was triggered. Taking it lowers the estimate, but frees nothing yet.
         let mut triggered_at_bytes = u64::MAX;
+        let mut purge = Purge::default();
         loop {
             // Poll instead of watching: the status changes with every entry.
             self.replica.clock.sleep(SNAPSHOT_CHECK_INTERVAL).await;
@@ -193,20 +212,26 @@ impl SnapshotScheduler {
                 self.options.snapshot_log_bytes
             };
             if snapshot > seen {
-                seen = snapshot;
+                purge.previous_snapshot = std::mem::replace(&mut seen, snapshot);
                 last_snapshot_at = self.replica.clock.monotonic();
-                self.purge_covered_log(snapshot, log_bytes_max.min(triggered_at_bytes)).await;
+                purge.target = self.purgeable_index(snapshot, log_bytes_max.min(triggered_at_bytes));
             } else if space.is_low && !has_compacted && snapshot > 0 {
-                self.purge_covered_log(snapshot, log_bytes_max).await;
+                purge.target = self.purgeable_index(snapshot, log_bytes_max);
                 has_compacted = applied <= snapshot;
+            }
+            self.purge_step(&mut purge, is_scarce).await;
+            if self.snapshots.is_writing() {
+                continue;
             }
             let now = self.replica.clock.monotonic();
             let bytes = self.shared.bytes_since_snapshot.load(Ordering::Relaxed);
             let requested = self.backup_progress.lock().requested_entry;
-            let due = bytes >= log_bytes_max
+            let is_proportionate =
+                is_scarce || bytes >= self.snapshots.share_of_current(self.options.snapshot_log_percent);
+            let is_old = now >= last_snapshot_at + self.options.snapshot_interval && applied > snapshot;
+            let due = (is_proportionate && (bytes >= log_bytes_max || is_old))
                 || (snapshot < requested && applied >= requested)
-                || (space.is_low && !has_compacted && applied > snapshot)
-                || (now >= last_snapshot_at + self.options.snapshot_interval && applied > snapshot);
+                || (space.is_low && !has_compacted && applied > snapshot);
             if due && now >= not_before {
                 not_before = now + SPACE_CHECK_INTERVAL;
                 if !self.has_free_space().await {
@@ -218,7 +243,6 @@ impl SnapshotScheduler {
                 triggered_at_bytes = log_bytes_max;
                 // The trigger is ignored if a snapshot is already being built.
                 last_snapshot_at = now;
-                self.shared.bytes_since_snapshot.store(0, Ordering::Relaxed);
                 if self.replica.raft.trigger().snapshot().await.is_err() {
                     return;
                 }
@@ -226,10 +250,24 @@ impl SnapshotScheduler {
         }
     }
 
-    /// Purges the log up to the snapshot, except for the tail that slightly lagging replicas may need.
-    async fn purge_covered_log(&self, snapshot: u64, log_bytes_max: u64) {
-        let kept = log_bytes_max / KEPT_LOG_DIVISOR;
-        if let Some(index) = self.log.index_before_newest(kept).map(|index| index.min(snapshot)) {
+    /// Returns the last entry that the snapshot covers, apart from the tail that slightly lagging replicas may need.
+    fn purgeable_index(&self, snapshot: u64, log_bytes_max: u64) -> Option<u64> {
+        self.log.index_before_newest(log_bytes_max / KEPT_LOG_DIVISOR).map(|index| index.min(snapshot))
+    }
+
+    /// Purges the next part of the log.
+    async fn purge_step(&self, purge: &mut Purge, is_scarce: bool) {
+        let Some(mut index) = purge.target else { return };
+        // A replica that receives the previous snapshot needs the entries after it, or it would need the current one too.
+        if !is_scarce && !self.transfers.is_empty() {
+            index = index.min(purge.previous_snapshot);
+        }
+        if purge.requested >= Some(index) {
+            return;
+        }
+        index = self.log.index_after_oldest(PURGE_STEP_BYTES).map_or(index, |step| step.min(index));
+        if purge.requested < Some(index) {
+            purge.requested = Some(index);
             // openraft checks that the snapshot covers the range and that no replication is using it.
             let _ = self.replica.raft.trigger().purge_log(index).await;
         }

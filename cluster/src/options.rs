@@ -38,9 +38,11 @@ pub struct ReplicaOptions {
     pub segment_bytes: u64,
     /// Free disk space below which new writes are rejected, in bytes.
     pub disk_reserve_bytes: u64,
-    /// Log growth that triggers a snapshot, in bytes.
+    /// Log growth that triggers a snapshot, in bytes, subject to `snapshot_log_percent`.
     pub snapshot_log_bytes: u64,
-    /// Maximum interval between snapshots while entries are being applied.
+    /// Log growth that the next snapshot waits for, in percent of the last snapshot's size.
+    pub snapshot_log_percent: u64,
+    /// Interval after which less growth than `snapshot_log_bytes` triggers a snapshot, subject to `snapshot_log_percent`.
     pub snapshot_interval: Duration,
     /// Number of log entries between digest comparisons.
     pub digest_interval_entries: u64,
@@ -87,6 +89,7 @@ impl ReplicaOptions {
             segment_bytes: 64 << 20,
             disk_reserve_bytes: 64 << 20,
             snapshot_log_bytes: 256 << 20,
+            snapshot_log_percent: 67,
             snapshot_interval: Duration::from_secs(3_600),
             digest_interval_entries: 1_000,
             state_version_max: StateVersion::CURRENT,

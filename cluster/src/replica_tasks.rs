@@ -48,6 +48,7 @@ use crate::replica_status::{ReplicaStatus, Role};
 use crate::scrub::Scrub;
 use crate::snapshot::receiver::Receiver;
 use crate::snapshot::store::SnapshotStore;
+use crate::snapshot::transfers::Transfers;
 use crate::stored::Identity;
 use crate::supported_versions::SupportedVersions;
 use crate::suspect_log::{Gate, Group, Resolver};
@@ -82,8 +83,9 @@ pub(crate) struct ReplicaTasks {
     pub(crate) scrub: Scrub,
     pub(crate) link: Arc<Link>,
     pub(crate) peer_versions: Arc<PeerVersions>,
-    log: LogStore,
-    snapshots: Arc<SnapshotStore>,
+    pub(crate) log: LogStore,
+    pub(crate) snapshots: Arc<SnapshotStore>,
+    pub(crate) transfers: Arc<Transfers>,
     feed: Feed,
     pub(crate) scope: Arc<NodeScope>,
     serving: Mutex<Option<ServeGuard>>,
@@ -181,11 +183,13 @@ impl ReplicaTasks {
             observer,
             supported_versions,
         });
+        let transfers = Arc::new(Transfers::default());
         let clients = Clients {
             link: link.clone(),
             append_timeout: options.election_max,
             chunk_timeout: CHUNK_TIMEOUT,
-            transfers: Arc::new(AtomicU64::new(random_id(&env))),
+            next_transfer: Arc::new(AtomicU64::new(random_id(&env))),
+            transfers: transfers.clone(),
             send_failed: snapshots.send_failed.clone(),
         };
         let pristine = log.is_pristine() && snapshots.current().is_none();
@@ -225,6 +229,7 @@ impl ReplicaTasks {
             status: status.clone(),
             rpc_timeout: options.election_max,
             installing: AtomicU32::new(0),
+            installation: Mutex::default(),
         });
         let mut serving = env
             .transport
@@ -266,6 +271,7 @@ impl ReplicaTasks {
             peer_versions,
             log,
             snapshots,
+            transfers,
             feed,
             scope,
             serving: Mutex::new(Some(serving)),
@@ -364,6 +370,7 @@ impl ReplicaTasks {
             shared: self.shared.clone(),
             log: self.log.clone(),
             snapshots: self.snapshots.clone(),
+            transfers: self.transfers.clone(),
             disk_guard: self.disk_guard.clone(),
             scope: self.scope.clone(),
             options: self.options.clone(),
@@ -432,6 +439,8 @@ impl ReplicaTasks {
         let cipher = self.snapshots.disk.cipher();
         let writer = Arc::new(BackupWriter {
             options: BackupOptions { disk: mpss_runtime::with_cipher(options.disk, cipher), ..options },
+            snapshot_log_percent: self.options.snapshot_log_percent,
+            scope: self.scope.clone(),
             identity: Identity {
                 province: self.options.province,
                 node: self.options.node,

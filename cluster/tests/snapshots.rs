@@ -1,13 +1,20 @@
 //! Tests of building, loading and transferring snapshots, and of the journal store throughout.
 
-use crate::support::memory_group::{MemoryGroup, address};
-use crate::support::{TcpGroup, member, open_account, propose, quick, until, within};
-use mpss_cluster::{Replica, StartError};
-use mpss_domain::RecordPosition;
-use mpss_runtime::memory::Crash;
-use mpss_runtime::real::TcpTransport;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
 
-fn small(options: &mut mpss_cluster::ReplicaOptions) {
+use crate::support::memory_group::{MemoryGroup, address};
+use crate::support::{TcpGroup, member, open_account, propose, province, quick, tick, until, within};
+use mpss_cluster::backup::{BackupOptions, Point, verify};
+use mpss_cluster::{MembershipError, Replica, ReplicaOptions, StartError};
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::{Command, CommandEnvelope, RecordPosition, SpId, command};
+use mpss_runtime::memory::{Crash, Device};
+use mpss_runtime::real::TcpTransport;
+use parking_lot::Mutex;
+
+fn small(options: &mut ReplicaOptions) {
     quick(options);
     options.segment_bytes = 64 << 10;
     options.snapshot_log_bytes = 8 << 10;
@@ -129,7 +136,7 @@ async fn new_replica_receives_snapshot_over_tcp() {
     .await;
     let transport = TcpTransport::bind("127.0.0.1:0").await.expect("binds");
     let new = transport.local_addr().to_string();
-    group.start_node(2, transport.into(), std::collections::BTreeMap::new()).await.expect("starts and waits");
+    group.start_node(2, transport.into(), BTreeMap::new()).await.expect("starts and waits");
     group.replica(1).add_learner(2, member(&new)).await.expect("added");
     let last = propose(group.replica(1), open_account(number)).await.index;
     group.replica(2).read_at(last, |_| ()).await.expect("caught up");
@@ -193,10 +200,142 @@ async fn snapshot_is_deferred_while_disk_is_full() {
         propose(group.replica(1), open_account(number)).await;
     }
     group.devices[&1].set_capacity(Some(group.devices[&1].used() + (500 << 10)));
-    group.replica(1).clock().sleep(std::time::Duration::from_secs(5)).await;
+    group.replica(1).clock().sleep(Duration::from_secs(5)).await;
     assert_eq!(group.replica(1).watch().borrow().snapshot, 0, "there is too little space for one");
     group.devices[&1].set_capacity(None);
     until(group.replica(1), "a snapshot once there is space", |status| status.snapshot > 0).await;
     assert_eq!(*group.nodes[&1].fatal.lock(), None);
     assert!(group.addresses().contains(&address(1)));
+}
+
+/// Time alone would trigger a snapshot at every check.
+fn proportionate(options: &mut ReplicaOptions) {
+    small(options);
+    // A quarter of it outlasts a purge, and must cover the second by which the backup lags.
+    options.snapshot_log_bytes = 40 << 10;
+    options.snapshot_interval = Duration::from_secs(1);
+    options.snapshot_log_percent = ReplicaOptions::new(1, province(), BTreeMap::new()).snapshot_log_percent;
+}
+
+/// Returns the number of bytes that are synced to `device` from now on, by the directory and first name of each file.
+fn count_writes(device: &Device) -> Arc<Mutex<BTreeMap<String, u64>>> {
+    let written = Arc::new(Mutex::new(BTreeMap::<String, u64>::new()));
+    let counts = written.clone();
+    device.set_observer(Arc::new(move |dir: &str, name: &str, bytes: &[u8]| {
+        *counts.lock().entry(format!("{dir}/{name}")).or_default() += bytes.len() as u64;
+    }));
+    written
+}
+
+fn sum_of(written: &Mutex<BTreeMap<String, u64>>, part_of_name: &str) -> u64 {
+    written.lock().iter().filter(|(name, _)| name.contains(part_of_name)).map(|(_, bytes)| bytes).sum()
+}
+
+/// Returns a command of about 4 KB that is refused, so that the log grows and the state does not.
+fn filler() -> CommandEnvelope {
+    let unknown = command::SetWebhookUrl { sp: SpId::from_bits(1), webhook_url: "x".repeat(4_000) };
+    CommandEnvelope::internal(Command::SetWebhookUrl(unknown))
+}
+
+#[tokio::test(start_paused = true)]
+async fn snapshots_and_their_backups_take_at_most_twice_the_log_at_any_size() {
+    for accounts in [0, 500] {
+        let group = MemoryGroup::start_tuned(1, proportionate).await;
+        let replica = group.replica(group.leader().await);
+        futures::future::join_all((0..accounts).map(|number| propose(replica, open_account(number)))).await;
+        propose(replica, tick()).await;
+        replica.snapshot_now().await.expect("taken");
+        let backup = Device::default();
+        let options = BackupOptions { disk: backup.open(), snapshot_interval: Duration::ZERO, snapshots_retained: 48 };
+        let mut reached = replica.start_backup(options);
+        replica.clock().sleep(Duration::from_secs(3)).await;
+        let own = count_writes(&group.devices[&1]);
+        let copied = count_writes(&backup);
+        let name = &group.devices[&1].names("snapshots")[0];
+        let snapshot_bytes = group.devices[&1].contents("snapshots", name).len() as u64;
+        let mut last = 0;
+        while sum_of(&copied, "/log-") < 8 * snapshot_bytes {
+            last = propose(replica, filler()).await.index;
+            replica.clock().sleep(Duration::from_secs(1)).await;
+            assert!(replica.log_size().bytes < snapshot_bytes, "a restart replays less than the size of a snapshot");
+        }
+        let in_backup = sum_of(&copied, "/unfinished");
+        let written = sum_of(&own, "snapshots/") + in_backup;
+        let log_bytes = sum_of(&copied, "/log-");
+        assert!(written <= 2 * log_bytes, "{written} bytes of snapshots for {log_bytes} of log");
+        assert!(in_backup >= 3 * snapshot_bytes, "a restore replays a bounded log: {in_backup}");
+        within("the backup", reached.wait_for(|index| *index >= last)).await.expect("it runs");
+        assert!(verify(&backup.open(), Point::Newest, &mut |_| {}).await.expect("intact").entry >= last);
+        let kept = backup.names("").into_iter().filter(|name| name.starts_with("snapshot-")).count();
+        assert_eq!(kept, 2, "older snapshots are outside the period of 48 intervals");
+    }
+}
+
+/// Delays the first sync of `device` at which its directory `dir` has a file whose name starts with `prefix`.
+fn delay_while_present(device: &Device, (dir, prefix): (&'static str, &'static str), delay: Duration) {
+    let seen = device.clone();
+    let is_first = Arc::new(Mutex::new(true));
+    device.set_latency(Arc::new(move || {
+        let is_present = seen.names(dir).iter().any(|name| name.starts_with(prefix));
+        let is_slow = is_present && std::mem::take(&mut *is_first.lock());
+        Box::pin(tokio::time::sleep(if is_slow { delay } else { Duration::ZERO }))
+    }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn backup_copies_the_log_while_it_copies_a_snapshot() {
+    let group = MemoryGroup::start(1).await;
+    let replica = group.replica(group.leader().await);
+    let backup = Device::default();
+    let options = BackupOptions { disk: backup.open(), snapshot_interval: Duration::ZERO, snapshots_retained: 2 };
+    let mut reached = replica.start_backup(options);
+    let first = propose(replica, open_account(0)).await.index;
+    within("the first entry", reached.wait_for(|index| *index >= first)).await.expect("it runs");
+    replica.clock().sleep(Duration::from_secs(3)).await;
+    delay_while_present(&backup, ("", "unfinished"), Duration::from_secs(600));
+    replica.snapshot_now().await.expect("taken");
+    replica.clock().sleep(Duration::from_secs(3)).await;
+    let second = propose(replica, open_account(1)).await.index;
+    within("the second entry", reached.wait_for(|index| *index >= second)).await.expect("it runs");
+    assert!(backup.names("").contains(&"unfinished".to_owned()), "the snapshot is still being copied");
+}
+
+#[tokio::test(start_paused = true)]
+async fn replica_that_takes_long_to_install_a_snapshot_receives_it_once() {
+    for is_interrupted in [false, true] {
+        let mut group = MemoryGroup::start_tuned(1, small).await;
+        group.leader().await;
+        group.start_node(2).await.expect("starts and waits");
+        let leader = group.replica(1);
+        while leader.watch().borrow().first_log < 30 {
+            propose(leader, filler()).await;
+            leader.clock().sleep(Duration::from_millis(100)).await;
+        }
+        leader.snapshot_now().await.expect("taken");
+        // Longer than the timeout of a chunk.
+        delay_while_present(&group.devices[&2], ("snapshots", "receiving-"), Duration::from_secs(55));
+        let written = count_writes(&group.devices[&2]);
+        leader.add_learner(2, member(&address(2))).await.expect("it is catching up");
+        let progress = leader.snapshot_progress(2).expect("the leader shows the transfer");
+        assert_eq!((progress.received_bytes, progress.loaded_bytes), (progress.total_bytes, 0));
+        let refused = leader.change_voters(vec![1, 2]).await;
+        assert!(matches!(&refused, Err(MembershipError::Refused(why)) if why.contains("snapshot")), "{refused:?}");
+        if is_interrupted {
+            group.cut(2, true);
+            leader.clock().sleep(Duration::from_secs(5)).await;
+            group.cut(2, false);
+        } else {
+            // The leader's next snapshot must not take away the entries that the learner needs.
+            for _ in 0..5 {
+                propose(leader, filler()).await;
+            }
+            leader.snapshot_now().await.expect("taken");
+        }
+        let last = propose(leader, tick()).await.index;
+        until(group.replica(2), "the learner to catch up", |status| status.applied >= last).await;
+        let received: BTreeSet<_> = written.lock().keys().filter(|name| name.contains("receiving-")).cloned().collect();
+        assert_eq!(received.len(), 1, "{received:?}");
+        assert_eq!(leader.snapshot_progress(2), None);
+        leader.change_voters(vec![1, 2]).await.expect("it has caught up");
+    }
 }

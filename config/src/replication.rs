@@ -17,6 +17,7 @@ pub(crate) const KEYS: &[Key] = &[
     number("replication.segment_bytes", 65_536, 4_294_967_296, "bytes"),
     number("replication.disk_reserve_bytes", 0, 1_099_511_627_776, "bytes"),
     number("replication.snapshot_log_bytes", 65_536, 1_099_511_627_776, "bytes"),
+    number("replication.snapshot_log_percent", 0, 1_000, "percent"),
     number("replication.snapshot_interval_ms", 1_000, 604_800_000, "ms"),
     number("replication.digest_interval_entries", 1, 1_000_000_000, "entries"),
     number("replication.state_version_max", StateVersion::OLDEST.0 as u64, StateVersion::NEWEST.0 as u64, ""),
@@ -44,9 +45,12 @@ pub struct ReplicationSettings {
     pub segment_bytes: u64,
     /// Free disk space below which the node rejects new writes, in bytes.
     pub disk_reserve_bytes: u64,
-    /// Log growth that triggers a snapshot, in bytes.
+    /// Log growth that triggers a snapshot, in bytes, subject to `snapshot_log_percent`.
     pub snapshot_log_bytes: u64,
-    /// Maximum interval between snapshots while entries are applied, in ms.
+    /// Log growth that the next snapshot waits for, in percent of the last snapshot's size.
+    pub snapshot_log_percent: u64,
+    /// Interval after which less growth than `snapshot_log_bytes` triggers a snapshot, in ms, subject to
+    /// `snapshot_log_percent`.
     pub snapshot_interval_ms: u64,
     /// Number of log entries between comparisons of the replicas' state digests.
     pub digest_interval_entries: u64,

@@ -195,3 +195,6 @@ groups:
       - alert: province_closed
         expr: max by (province, object, severity) (mpss_alarm{name="province_closed"})
         annotations: {summary: 'Province closed after a restore', summary_zh: '数据恢复后尚未开放业务', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/province_closed'}
+      - alert: memory_low
+        expr: max by (province, object, severity) (mpss_alarm{name="memory_low"})
+        annotations: {summary: 'Memory running low', summary_zh: '内存即将不足', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/memory_low'}

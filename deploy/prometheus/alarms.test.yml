@@ -386,3 +386,9 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: province_closed, exp_alerts: [{exp_labels: {province: '44', object: x, severity: critical}, exp_annotations: {summary: 'Province closed after a restore', summary_zh: '数据恢复后尚未开放业务', runbook_url: 'https://c/alarms/runbooks/province_closed'}}]}
       - {eval_time: 3m, alertname: province_closed}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="memory_low",object="x",severity="warning"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="memory_low",object="x",severity="warning"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: memory_low, exp_alerts: [{exp_labels: {province: '44', object: x, severity: warning}, exp_annotations: {summary: 'Memory running low', summary_zh: '内存即将不足', runbook_url: 'https://c/alarms/runbooks/memory_low'}}]}
+      - {eval_time: 3m, alertname: memory_low}

@@ -19,6 +19,17 @@ pub struct Env {
     pub disk: Arc<dyn Disk>,
     /// The network between replicas.
     pub transport: Arc<dyn Transport>,
+    /// Measures the memory of the process. Returns `None` in a simulation.
+    pub memory_usage: fn() -> Option<MemoryUsage>,
+}
+
+/// The memory of a process, in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MemoryUsage {
+    /// The resident set size.
+    pub resident_bytes: u64,
+    /// The size to which the process can grow: its cgroup's limit, or what the machine has left for it if that is less.
+    pub limit_bytes: u64,
 }
 
 impl Env {
@@ -36,7 +47,7 @@ impl Env {
     ) -> Self {
         let supervisor = Supervisor::new(clock.clone(), spawner);
         transport.report_to(&supervisor);
-        Self { clock, random, spawner: supervisor.spawner(), supervisor, disk, transport }
+        Self { clock, random, spawner: supervisor.spawner(), supervisor, disk, transport, memory_usage: || None }
     }
 }
 

@@ -27,6 +27,8 @@ pub(crate) struct Manifest {
     pub(super) journal: RangeSet<u64>,
     /// Covers every record that was ever copied.
     pub(super) journal_sum: JournalSum,
+    /// The time at which each snapshot was copied, in ms since the Unix epoch; absent if the manifest was inferred.
+    pub(super) copied_at_ms: BTreeMap<LogIdRow, u64>,
 }
 
 impl Manifest {
@@ -38,6 +40,7 @@ impl Manifest {
             logs: BTreeMap::new(),
             journal: RangeSet::new(),
             journal_sum: JournalSum::default(),
+            copied_at_ms: BTreeMap::new(),
         };
         for name in disk.list().await? {
             if let Some(first) = files::log_first(&name) {
@@ -93,6 +96,18 @@ impl Manifest {
         (&self.journal | accepted).get(&oldest).map_or(oldest, |copied| copied.end)
     }
 
+    /// Returns the size of the log that was copied after the newest snapshot, in bytes.
+    pub(super) fn log_bytes_since_snapshot(&self) -> u64 {
+        let first = self.snapshots.keys().next_back().map_or(0, |last| last.index + 1);
+        self.logs.range(first..).map(|(_, log)| log.bytes).sum()
+    }
+
+    /// Returns the number of the newest snapshots that are needed to restore any point since `since_ms`.
+    pub(super) fn snapshots_covering(&self, since_ms: u64) -> usize {
+        let is_later = |last: &&LogIdRow| self.copied_at_ms.get(*last).is_none_or(|at_ms| *at_ms > since_ms);
+        self.snapshots.keys().rev().take_while(is_later).count() + 1
+    }
+
     /// Unlists the oldest snapshots beyond `retained` and the log files before the rest, unless a replay needs them.
     pub(super) fn prune(&mut self, retained: usize, accepted: &RangeSet<u64>) {
         let needed = self.replay_needed_from(accepted);
@@ -100,6 +115,7 @@ impl Manifest {
         let mut candidates = self.snapshots.iter().rev().skip(retained.saturating_sub(1));
         let Some((&oldest, _)) = candidates.find(|(_, offset)| **offset <= needed) else { return };
         self.snapshots.retain(|last, _| *last >= oldest);
+        self.copied_at_ms.retain(|last, _| self.snapshots.contains_key(last));
         let open = self.open_log();
         self.logs.retain(|_, log| log.next > oldest.index + 1 || *log == open);
     }
@@ -130,6 +146,7 @@ mod tests {
             logs: [0, 10, 20, 30].map(|first| (first, LogFile { first, next: first + 10, bytes: 1 })).into(),
             journal: [0..100, 200..2_000, 2_100..4_000].into_iter().collect(),
             journal_sum: JournalSum::default(),
+            copied_at_ms: BTreeMap::new(),
         };
         let mut accepted = RangeSet::new();
         for (gap, kept) in [(5_000..5_001, (3, 4)), (100..200, (2, 2)), (2_000..2_100, (1, 1))] {

@@ -21,10 +21,12 @@ use crate::journal::JournalStore;
 use crate::journal::files::RecordFiles;
 use crate::journal::frame::Extent;
 use crate::log::store::LogStore;
+use crate::raft_runtime::NodeScope;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::snapshot::file::{self, SnapshotFile};
 use crate::snapshot::store::{self, SnapshotStore};
 use crate::stored::{Identity, LogIdRow};
+use crate::supported_versions::SupportedVersions;
 
 /// Poll interval for applied entries. This much is lost at worst if the whole group is lost.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -32,15 +34,20 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const BACKOFF: Duration = Duration::from_secs(10);
 /// Maximum size of the entries in one write, in bytes.
 const WRITE_BYTES: u64 = 8 << 20;
+/// The backup waits for this many times the log growth that the replica's own snapshots wait for.
+const LOG_GROWTH_FACTOR: u64 = 3;
+/// Number of snapshots that are not pruned because of their age, so that a damaged one has a substitute.
+const SNAPSHOTS_MIN: usize = 2;
 
 /// Location and retention of a replica's backup.
 #[derive(Clone)]
 pub struct BackupOptions {
     /// Backup directory, used by this replica only and preferably on another machine.
     pub disk: Arc<dyn Disk>,
-    /// Interval between snapshot copies. The log and the journal are copied every second.
+    /// Minimum interval between snapshot copies. The log and the journal are copied every second.
     pub snapshot_interval: Duration,
-    /// Number of snapshots to keep. A point before the oldest snapshot cannot be restored.
+    /// Maximum number of snapshots to keep. Fewer are kept if they cover this number of intervals. A point before the
+    /// oldest snapshot cannot be restored.
     pub snapshots_retained: usize,
 }
 
@@ -98,7 +105,10 @@ impl Target {
 /// State of the tasks that write the backup.
 pub(crate) struct BackupWriter {
     pub(crate) options: BackupOptions,
+    /// [`crate::ReplicaOptions::snapshot_log_percent`].
+    pub(crate) snapshot_log_percent: u64,
     pub(crate) identity: Identity,
+    pub(crate) scope: Arc<NodeScope>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) log: LogStore,
     pub(crate) snapshots: Arc<SnapshotStore>,
@@ -209,24 +219,30 @@ impl BackupWriter {
 
     /// Copies the applied entries. Continues from the current snapshot if the replica's log no longer has them.
     async fn copy_log(&self, target: &Target) -> io::Result<()> {
-        let applied = self.status.borrow().applied;
         // The initial membership entry may be absent until something has been applied.
-        if applied == 0 {
+        if self.status.borrow().applied == 0 {
             return Ok(());
         }
         let mut log = target.manifest().await.open_log();
-        loop {
-            let is_complete = self.extend(&mut log, applied + 1).await?;
-            target.commit(|manifest| manifest.put_log(log)).await?;
-            if is_complete {
-                self.reached.send_replace(log.next - 1);
-                return Ok(());
-            }
-            let missing = io::Error::other(format!("the log no longer has entry {}", log.next));
-            let (last, snapshot) = self.current_snapshot().filter(|(last, _)| last.index >= log.next).ok_or(missing)?;
+        while let Some(purged) = self.append_applied(target, log).await? {
+            let missing = io::Error::other(format!("the log no longer has entry {purged}"));
+            let (last, snapshot) = self.current_snapshot().filter(|(last, _)| last.index >= purged).ok_or(missing)?;
             self.copy_snapshot(target, last, &snapshot).await?;
             log = LogFile::empty(last.index + 1);
         }
+        Ok(())
+    }
+
+    /// Appends the applied entries to `log` and lists it. Returns the first entry that the replica no longer has.
+    async fn append_applied(&self, target: &Target, mut log: LogFile) -> io::Result<Option<u64>> {
+        let applied = self.status.borrow().applied;
+        let is_complete = self.extend(&mut log, applied + 1).await?;
+        target.commit(|manifest| manifest.put_log(log)).await?;
+        if !is_complete {
+            return Ok(Some(log.next));
+        }
+        self.reached.send_replace(log.next - 1);
+        Ok(None)
     }
 
     /// Appends the entries before index `next` to `log`. Returns `false` if the replica lacks one or has not applied it.
@@ -251,7 +267,10 @@ impl BackupWriter {
     async fn rotate(&self, target: &Target, snapshot_at: &mut Duration) -> io::Result<()> {
         let (now, manifest) = (self.clock.monotonic(), target.manifest().await);
         let (next, newest) = (manifest.open_log().next, manifest.snapshots.keys().next_back().copied());
-        let is_due = newest.is_none() || now.saturating_sub(*snapshot_at) >= self.options.snapshot_interval;
+        let log_bytes_min = self.snapshots.share_of_current(self.snapshot_log_percent * LOG_GROWTH_FACTOR);
+        let is_due = newest.is_none()
+            || (now.saturating_sub(*snapshot_at) >= self.options.snapshot_interval
+                && manifest.log_bytes_since_snapshot() >= log_bytes_min);
         let requested = self.progress.lock().requested_entry;
         let is_requested = newest.is_some_and(|newest| newest.index < requested);
         if let Some((last, snapshot)) = self.current_snapshot()
@@ -259,7 +278,7 @@ impl BackupWriter {
             && newest < Some(last)
             && last.index < next
         {
-            self.copy_snapshot(target, last, &snapshot).await?;
+            self.copy_snapshot_beside_log(target, last, &snapshot).await?;
             // A requested snapshot is kept in addition and replaces the previous one, so that requests can neither erase
             // the older restore points nor fill the volume.
             let (replaced, additional) = {
@@ -272,17 +291,25 @@ impl BackupWriter {
             }
             let accepted = self.accepted_losses();
             let change = |manifest: &mut Manifest| {
-                manifest.put_log(LogFile::empty(next));
+                manifest.put_log(LogFile::empty(manifest.open_log().next));
                 // The log replays from the oldest snapshot, which therefore only pruning may remove.
                 let oldest = manifest.snapshots.keys().next().copied();
                 manifest.snapshots.retain(|kept, _| Some(kept.index) != replaced || Some(*kept) == oldest);
                 let has_additional = manifest.snapshots.keys().any(|kept| Some(kept.index) == additional);
-                manifest.prune(self.options.snapshots_retained + usize::from(has_additional), &accepted);
+                manifest.prune(self.retained(manifest) + usize::from(has_additional), &accepted);
             };
             target.commit(change).await?;
             target.remove_unlisted().await?;
         }
         Ok(())
+    }
+
+    /// Returns the number of snapshots to keep. Large ones are copied rarely, and the maximum would keep years of log.
+    fn retained(&self, manifest: &Manifest) -> usize {
+        let BackupOptions { snapshot_interval, snapshots_retained, .. } = self.options;
+        let period_ms = u64::try_from(snapshot_interval.as_millis() * snapshots_retained as u128).unwrap_or(u64::MAX);
+        let covering = manifest.snapshots_covering(self.clock.wall_ms().saturating_sub(period_ms));
+        covering.max(SNAPSHOTS_MIN).min(snapshots_retained)
     }
 
     /// Marks the open request as served once its snapshot, the journal before that snapshot and all blobs are listed.
@@ -319,12 +346,41 @@ impl BackupWriter {
         last: LogIdRow,
         snapshot: &SnapshotFile,
     ) -> io::Result<()> {
-        let disk = &target.disk;
-        let copied = file::copy(disk, files::UNFINISHED, snapshot, self.snapshots.supported_versions).await?;
-        file::verify(disk, &copied).await?;
-        disk.rename(files::UNFINISHED, &store::name(Some(last))).await?;
-        disk.sync_dir().await?;
-        target.commit(|manifest| _ = manifest.snapshots.insert(last, snapshot.head.journal_offset)).await
+        write_snapshot(target.disk.clone(), last, snapshot.clone(), self.snapshots.supported_versions).await?;
+        self.list_snapshot(target, last, snapshot).await
+    }
+
+    /// Like [`Self::copy_snapshot`], but keeps copying the log, because a large snapshot takes minutes.
+    async fn copy_snapshot_beside_log(
+        &self,
+        target: &Target,
+        last: LogIdRow,
+        snapshot: &SnapshotFile,
+    ) -> io::Result<()> {
+        let work = write_snapshot(target.disk.clone(), last, snapshot.clone(), self.snapshots.supported_versions);
+        let mut writing = Box::pin(self.scope.on_dedicated("backup snapshot", work));
+        let written = loop {
+            tokio::select! {
+                biased;
+                written = &mut writing => break written,
+                () = self.clock.sleep(INTERVAL) => {}
+            }
+            // The next round reports an error. Returning now would leave the copy running.
+            let log = target.manifest().await.open_log();
+            if matches!(self.append_applied(target, log).await, Ok(None)) {
+                self.record_round(Part::Log, true);
+            }
+        };
+        written.unwrap_or_else(|| Err(io::Error::other("this replica is ending")))?;
+        self.list_snapshot(target, last, snapshot).await
+    }
+
+    async fn list_snapshot(&self, target: &Target, last: LogIdRow, snapshot: &SnapshotFile) -> io::Result<()> {
+        let change = |manifest: &mut Manifest| {
+            manifest.snapshots.insert(last, snapshot.head.journal_offset);
+            manifest.copied_at_ms.insert(last, self.clock.wall_ms());
+        };
+        target.commit(change).await
     }
 
     /// Copies the records in `range` that the backup lacks and the replica has.
@@ -362,4 +418,17 @@ impl BackupWriter {
         *current = changed;
         Ok(())
     }
+}
+
+/// Writes and verifies a copy of `snapshot` on `disk`, without listing it. Blocks.
+async fn write_snapshot(
+    disk: Arc<dyn Disk>,
+    last: LogIdRow,
+    snapshot: SnapshotFile,
+    supported_versions: SupportedVersions,
+) -> io::Result<()> {
+    let copied = file::copy(&disk, files::UNFINISHED, &snapshot, supported_versions).await?;
+    file::verify(&disk, &copied).await?;
+    disk.rename(files::UNFINISHED, &store::name(Some(last))).await?;
+    disk.sync_dir().await
 }

@@ -8,6 +8,15 @@ use crate::types::{RaftEntry, RaftLogId, RaftMembership, RaftPayload, RaftVote};
 /// Approximate size of an entry without its payload, in bytes.
 const ENTRY_OVERHEAD_BYTES: u64 = 96;
 
+/// The memory that a replica's log takes, in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogSize {
+    /// The size now.
+    pub bytes: u64,
+    /// The growth after the last snapshot at which the next one is due.
+    pub bytes_max: u64,
+}
+
 /// The log entries and the metadata that openraft stores with them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LogMemory {
@@ -122,6 +131,16 @@ impl LogMemory {
         }
         None
     }
+
+    /// Returns the index of the entry with which the oldest entries exceed `bytes`.
+    pub(crate) fn index_after_oldest(&self, bytes: u64) -> Option<u64> {
+        let mut passed = 0;
+        let found = self.entries.iter().find(|entry| {
+            passed += entry_bytes(entry);
+            passed > bytes
+        });
+        found.map(|entry| entry.log_id.index)
+    }
 }
 
 #[cfg(test)]
@@ -164,6 +183,7 @@ mod tests {
         assert_eq!(memory.bytes, 5_000);
         assert_eq!(memory.index_before_newest(2_000), Some(5));
         assert_eq!(memory.index_before_newest(5_000), None);
+        assert_eq!([2_000, 5_000].map(|bytes| memory.index_after_oldest(bytes)), [Some(5), None]);
         memory.purge(log_id(2, 1, 30));
         assert_eq!((memory.first_index(), memory.last_log_id(), memory.bytes), (None, Some(log_id(2, 1, 30)), 0));
     }

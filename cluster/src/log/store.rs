@@ -201,6 +201,16 @@ impl LogStore {
         self.memory.read().index_before_newest(bytes)
     }
 
+    /// Returns the index of the entry with which the oldest entries exceed `bytes`.
+    pub(crate) fn index_after_oldest(&self, bytes: u64) -> Option<u64> {
+        self.memory.read().index_after_oldest(bytes)
+    }
+
+    /// Returns the approximate size of the entries in memory, in bytes.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.memory.read().bytes()
+    }
+
     /// Returns the entries in `range`, which must be applied, limited to `bytes_max` but at least one.
     pub(crate) fn applied(&self, range: std::ops::RangeInclusive<u64>, bytes_max: u64) -> Vec<RaftEntry> {
         self.memory.read().range(range, bytes_max)

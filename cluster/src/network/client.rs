@@ -25,7 +25,8 @@ use super::wire::{
 };
 use crate::Member;
 use crate::codec;
-use crate::snapshot::file::{self, SnapshotFile};
+use crate::snapshot::file::SnapshotFile;
+use crate::snapshot::transfers::{SnapshotProgress, Transfers};
 use crate::types::{RaftLogId, RaftSnapshot, RaftVote, Types};
 
 /// Maximum number of appends in flight to one replica.
@@ -41,7 +42,8 @@ pub(crate) struct Clients {
     /// Timeout of an append with entries. Longer than that of a heartbeat, because the receiver has to sync.
     pub(crate) append_timeout: Duration,
     pub(crate) chunk_timeout: Duration,
-    pub(crate) transfers: Arc<AtomicU64>,
+    pub(crate) next_transfer: Arc<AtomicU64>,
+    pub(crate) transfers: Arc<Transfers>,
     /// Requests a check of the current snapshot.
     pub(crate) send_failed: Arc<tokio::sync::Notify>,
 }
@@ -56,6 +58,7 @@ impl RaftNetworkFactory<Types> for Clients {
             member: node.clone(),
             append_timeout: self.append_timeout,
             chunk_timeout: self.chunk_timeout,
+            next_transfer: self.next_transfer.clone(),
             transfers: self.transfers.clone(),
             send_failed: self.send_failed.clone(),
         }
@@ -69,7 +72,8 @@ pub(crate) struct Client {
     member: Member,
     append_timeout: Duration,
     chunk_timeout: Duration,
-    transfers: Arc<AtomicU64>,
+    next_transfer: Arc<AtomicU64>,
+    transfers: Arc<Transfers>,
     send_failed: Arc<tokio::sync::Notify>,
 }
 
@@ -143,14 +147,16 @@ impl Client {
         })
     }
 
-    /// Sends the whole snapshot file once. Returns `None` if the receiver requests a restart.
+    /// Sends the whole snapshot file once, and waits until the receiver has loaded it. Returns `None` if the receiver requests a restart.
     async fn send_file(
         &self,
         vote: RaftVote,
         snapshot: &SnapshotFile,
     ) -> Result<Option<RaftVote>, StreamingError<Types>> {
-        let transfer = self.transfers.fetch_add(1, Ordering::Relaxed);
-        let file_bytes = file::file_bytes(snapshot.head.content_bytes);
+        let transfer = self.next_transfer.fetch_add(1, Ordering::Relaxed);
+        let progress = self.transfers.begin(self.target, transfer);
+        let file_bytes = snapshot.bytes();
+        let last = snapshot.head.last_log_id;
         let mut offset = 0;
         loop {
             let length = (file_bytes - offset).min(CHUNK_BYTES);
@@ -161,23 +167,32 @@ impl Client {
                 .await
                 .inspect_err(|_| self.send_failed.notify_one())
                 .map_err(|error| StreamingError::Network(NetworkError::new(&AnyError::new(&error))))?;
-            let head = ChunkHead { vote: (&vote).into(), transfer, offset, file_bytes, crc32c: crc32c::crc32c(&bytes) };
+            let head =
+                ChunkHead { vote: (&vote).into(), transfer, last, offset, file_bytes, crc32c: crc32c::crc32c(&bytes) };
             let mut encoded = Vec::with_capacity(64);
             codec::encode_onto(&head, &mut encoded);
             let envelope = self.link.envelope(Kind::SnapshotChunk, self.target);
             let mut request = wire::begin_request(&envelope, encoded.len() + bytes.len());
             request.put_slice(&encoded);
             request.put_slice(&bytes);
-            let response = self
-                .link
-                .send::<ChunkResponse>(self.target, &self.member, request.freeze(), self.chunk_timeout)
-                .await
-                .map_err(|error| self.error(error, RPCTypes::InstallSnapshot, self.chunk_timeout))?;
+            let request = request.freeze();
+            let report = |received_bytes, loaded_bytes| {
+                progress.report(SnapshotProgress { total_bytes: file_bytes, received_bytes, loaded_bytes });
+            };
             offset += length;
-            match response {
-                ChunkResponse::Continue if offset < file_bytes => {}
-                ChunkResponse::Continue | ChunkResponse::Restart => return Ok(None),
-                ChunkResponse::Installed(vote) | ChunkResponse::HigherVote(vote) => return Ok(Some(vote.into())),
+            loop {
+                let response = self
+                    .link
+                    .send::<ChunkResponse>(self.target, &self.member, request.clone(), self.chunk_timeout)
+                    .await
+                    .map_err(|error| self.error(error, RPCTypes::InstallSnapshot, self.chunk_timeout))?;
+                match response {
+                    // The receiver delays this response, which paces the loop.
+                    ChunkResponse::Loading(loaded_bytes) => report(file_bytes, loaded_bytes.min(file_bytes)),
+                    ChunkResponse::Continue if offset < file_bytes => break report(offset, 0),
+                    ChunkResponse::Continue | ChunkResponse::Restart => return Ok(None),
+                    ChunkResponse::Installed(vote) | ChunkResponse::HigherVote(vote) => return Ok(Some(vote.into())),
+                }
             }
         }
     }

@@ -39,12 +39,15 @@ use crate::raft_runtime::NodeScope;
 use crate::replica_status::ReplicaStatus;
 use crate::snapshot::file::SnapshotFile;
 use crate::snapshot::receiver::{ChunkPosition, ChunkResult, Receiver};
+use crate::stored::{LogIdRow, VoteRow};
 use crate::suspect_log::Gate;
 use crate::types::{RaftLogId, RaftPayload, RaftVote};
 use crate::versions::PeerVersions;
 
 /// Time to wait for an entry to be applied before reporting its digest as unavailable.
 const DIGEST_TIMEOUT: Duration = Duration::from_millis(200);
+/// Time that a snapshot chunk waits for an installation before the progress is reported to the leader.
+const INSTALL_WAIT: Duration = Duration::from_secs(1);
 
 /// Dependencies of the request handlers.
 pub(crate) struct Service {
@@ -67,6 +70,16 @@ pub(crate) struct Service {
     pub(crate) rpc_timeout: Duration,
     /// Number of snapshots being installed; at most one unless a leader resends.
     pub(crate) installing: AtomicU32,
+    /// The installation of the last snapshot that has arrived completely.
+    pub(crate) installation: parking_lot::Mutex<Option<Installation>>,
+}
+
+/// The verification and installation of a snapshot. It takes minutes for a large one, so it outlives the requests.
+#[derive(Clone)]
+pub(crate) struct Installation {
+    /// The vote of the sender and the id of its transfer.
+    transfer: (VoteRow, u64),
+    outcome: watch::Receiver<Option<Result<ChunkResponse, Refusal>>>,
 }
 
 /// Guard that counts a snapshot installation, even if its request is cancelled.
@@ -400,6 +413,21 @@ impl Service {
         if let Some(higher) = self.log.vote().filter(|own| *own > vote) {
             return Ok(ChunkResponse::HigherVote((&higher).into()));
         }
+        let installation = self.installation.lock().clone();
+        if let Some(installation) = installation {
+            let is_own = installation.transfer == (head.vote, head.transfer);
+            let outcome = self.wait_for(installation).await;
+            if is_own || matches!(outcome, Ok(ChunkResponse::Loading(_))) {
+                return outcome;
+            }
+        }
+        // A leader that has lost the connection during the installation starts again.
+        if head.offset == 0
+            && self.receiver.has_snapshot(head.last)
+            && let Some(own) = self.offer(vote, head.last).await?
+        {
+            return Ok(installed(vote, own));
+        }
         let position = ChunkPosition {
             vote: head.vote,
             transfer: head.transfer,
@@ -411,24 +439,48 @@ impl Service {
             .scope
             .on_dedicated("snapshot receive", async move { receiver.take_if_fits(position, &bytes, &disk_guard).await })
             .await;
-        let chunk_result = chunk_result.ok_or(Refusal::Stopped)?.map_err(|error| {
+        match self.check_received(chunk_result)? {
+            ChunkResult::Continue => Ok(ChunkResponse::Continue),
+            ChunkResult::Restart => Ok(ChunkResponse::Restart),
+            ChunkResult::Complete(snapshot) => {
+                let (done, outcome) = watch::channel(None);
+                let installation = Installation { transfer: (head.vote, head.transfer), outcome };
+                *self.installation.lock() = Some(installation.clone());
+                let this = self.clone();
+                self.scope.spawn("snapshot installation", async move {
+                    done.send_replace(Some(Box::pin(this.verify_and_install(vote, snapshot)).await));
+                });
+                self.wait_for(installation).await
+            }
+        }
+    }
+
+    /// Returns the outcome of `installation`, or its progress if it does not end within [`INSTALL_WAIT`].
+    async fn wait_for(&self, mut installation: Installation) -> Result<ChunkResponse, Refusal> {
+        let ended = async { installation.outcome.wait_for(Option::is_some).await.ok()?.clone() };
+        tokio::select! {
+            biased;
+            outcome = ended => outcome.unwrap_or(Err(Refusal::Stopped)),
+            () = self.clock.sleep(INSTALL_WAIT) => Ok(ChunkResponse::Loading(self.receiver.loaded_bytes())),
+        }
+    }
+
+    /// Converts the result of the receiver's work, which is `None` if the replica has stopped.
+    fn check_received<T>(&self, result: Option<std::io::Result<T>>) -> Result<T, Refusal> {
+        result.ok_or(Refusal::Stopped)?.map_err(|error| {
             if is_disk_full(&error) {
                 return Refusal::DiskSpaceLow;
             }
             self.link.fatal.report(format!("receiving a snapshot failed: {error}"));
             Refusal::Stopped
-        })?;
-        match chunk_result {
-            ChunkResult::Continue => Ok(ChunkResponse::Continue),
-            ChunkResult::Restart => Ok(ChunkResponse::Restart),
-            ChunkResult::Complete(snapshot) => {
-                // If the vote has changed since this chunk arrived, nothing was installed for its sender.
-                match self.install(vote, snapshot).await? {
-                    higher if higher > vote => Ok(ChunkResponse::HigherVote((&higher).into())),
-                    same => Ok(ChunkResponse::Installed((&same).into())),
-                }
-            }
-        }
+        })
+    }
+
+    async fn verify_and_install(&self, vote: RaftVote, snapshot: SnapshotFile) -> Result<ChunkResponse, Refusal> {
+        let receiver = self.receiver.clone();
+        let verified = self.scope.on_dedicated("snapshot verify", async move { receiver.verify(snapshot).await }).await;
+        let Some(snapshot) = self.check_received(verified)? else { return Ok(ChunkResponse::Restart) };
+        Ok(installed(vote, self.install(vote, snapshot).await?))
     }
 
     /// Installs a snapshot unless the log already contains its last entry, and returns the resulting vote; a higher
@@ -440,16 +492,22 @@ impl Service {
     /// before that entry or is truncated there, and appends are rejected until the snapshot is installed.
     async fn install(&self, vote: RaftVote, snapshot: SnapshotFile) -> Result<RaftVote, Refusal> {
         let _installing = InstallGuard::begin(&self.installing);
-        let end = snapshot.head.last_log_id.map(RaftLogId::from);
-        let offer = AppendEntriesRequest { vote, prev_log_id: end, entries: Vec::new(), leader_commit: end };
-        match self.raft.append_entries(offer).await.map_err(|_| Refusal::Stopped)? {
-            Ok(_) => Ok(vote),
-            Err(AppendError::HigherVote(higher)) => Ok(higher),
-            Err(AppendError::Conflict { .. }) => {
-                let installed = self.raft.install_full_snapshot(vote, machine::as_raft(snapshot)).await;
-                Ok(installed.map_err(|_| Refusal::Stopped)?.vote)
-            }
+        if let Some(own) = self.offer(vote, snapshot.head.last_log_id).await? {
+            return Ok(own);
         }
+        let installed = self.raft.install_full_snapshot(vote, machine::as_raft(snapshot)).await;
+        Ok(installed.map_err(|_| Refusal::Stopped)?.vote)
+    }
+
+    /// Tries an empty append at the entry `last`. Returns the resulting vote, or `None` if the log lacks that entry.
+    async fn offer(&self, vote: RaftVote, last: Option<LogIdRow>) -> Result<Option<RaftVote>, Refusal> {
+        let end = last.map(RaftLogId::from);
+        let offer = AppendEntriesRequest { vote, prev_log_id: end, entries: Vec::new(), leader_commit: end };
+        Ok(match self.raft.append_entries(offer).await.map_err(|_| Refusal::Stopped)? {
+            Ok(_) => Some(vote),
+            Err(AppendError::HigherVote(higher)) => Some(higher),
+            Err(AppendError::Conflict { .. }) => None,
+        })
     }
 
     async fn transfer(&self, from: u64, query: LeaderTransferRequest) -> Result<LeaderTransferResponse, Refusal> {
@@ -522,6 +580,12 @@ impl Service {
             _ => SuspectLogResponse::NotLeader,
         }
     }
+}
+
+/// Returns the response to a snapshot from the leader with `vote`. If this replica's vote has become higher since the
+/// snapshot arrived, nothing was installed.
+fn installed(vote: RaftVote, own: RaftVote) -> ChunkResponse {
+    if own > vote { ChunkResponse::HigherVote((&own).into()) } else { ChunkResponse::Installed((&own).into()) }
 }
 
 fn append_response(response: AppendResult<crate::types::Types>, last: Option<RaftLogId>) -> AppendResponse {

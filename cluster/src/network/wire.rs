@@ -177,6 +177,8 @@ pub(crate) struct VoteResponseMessage {
 pub(crate) struct ChunkHead {
     pub(crate) vote: VoteRow,
     pub(crate) transfer: u64,
+    /// The last entry in the snapshot.
+    pub(crate) last: Option<LogIdRow>,
     pub(crate) offset: u64,
     pub(crate) file_bytes: u64,
     pub(crate) crc32c: u32,
@@ -189,6 +191,8 @@ pub(crate) enum ChunkResponse {
     Restart,
     Installed(VoteRow),
     HigherVote(VoteRow),
+    /// The receiver is loading a snapshot, and has read this many bytes of it. The sender repeats the chunk.
+    Loading(u64),
 }
 
 /// A request for leadership transfer.

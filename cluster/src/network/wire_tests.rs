@@ -55,7 +55,7 @@ fn chunk_with_bad_checksum_or_offset_is_rejected() {
     let chunk = |offset, crc32c| {
         let vote = VoteRow { term: 1, node: 1, committed: true };
         let mut bytes = Vec::new();
-        codec::encode_onto(&ChunkHead { vote, transfer: 1, offset, file_bytes: 10, crc32c }, &mut bytes);
+        codec::encode_onto(&ChunkHead { vote, transfer: 1, last: None, offset, file_bytes: 10, crc32c }, &mut bytes);
         bytes.extend_from_slice(b"bytes");
         Bytes::from(bytes)
     };

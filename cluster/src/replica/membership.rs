@@ -20,7 +20,7 @@ use crate::replica_status::Role;
 use crate::types::Types;
 use crate::versions;
 
-/// Timeout for a new replica to catch up.
+/// Timeout for a new replica to respond, and the time for which its addition waits for it to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for a replica to respond before a change that depends on it.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,6 +34,8 @@ enum Impairment {
     Unreachable,
     #[error("is {0} log entries behind: wait until it has caught up")]
     Behind(u64),
+    #[error("is still receiving a snapshot: wait until it has caught up")]
+    ReceivingSnapshot,
     #[error("is low on disk space: free some")]
     DiskSpaceLow,
 }
@@ -50,11 +52,12 @@ impl Replica {
         number
     }
 
-    /// Adds a learner and waits until it has caught up. Leader only.
+    /// Adds a learner and waits until it has caught up, or for ten seconds if it is catching up. Leader only.
     ///
     /// # Errors
     /// [`MembershipError::Refused`] if the learner does not execute the active state version;
-    /// [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout.
+    /// [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout, or if the learner
+    /// has received nothing.
     pub fn add_learner(&self, node: u64, member: Member) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let inner = &self.inner;
@@ -80,9 +83,11 @@ impl Replica {
                     changed = status.changed() => if changed.is_err() {
                         return Err(MembershipError::Unknown);
                     },
-                    () = inner.clock.sleep_until(deadline) => return Err(MembershipError::Unknown),
+                    () = inner.clock.sleep_until(deadline) => break,
                 }
             }
+            let has_entries = status.borrow().replicated.get(&node).is_some_and(|index| *index > 0);
+            if has_entries || inner.transfers.to(node).is_some() { Ok(()) } else { Err(MembershipError::Unknown) }
         })
     }
 
@@ -170,6 +175,10 @@ impl Replica {
         let Ok(space) = probe.await else { return Some(Impairment::Unreachable) };
         if space > inner.disk_guard.own_level() {
             return Some(Impairment::DiskSpaceLow);
+        }
+        // One entry can be large, so a replica that lacks few may still lack the whole state.
+        if inner.transfers.to(node).is_some() {
+            return Some(Impairment::ReceivingSnapshot);
         }
         let status = inner.status.borrow();
         let lag = status.committed.saturating_sub(*status.replicated.get(&node)?);

@@ -19,11 +19,13 @@ use crate::codec;
 use crate::disk_space::{DiskSpace, SpaceLevel};
 use crate::errors::{ProposeError, ReadError, StartError};
 use crate::journal::JournalStore;
+use crate::log::memory::LogSize;
 use crate::network::wire::{Kind, ReadIndexResponse};
 use crate::options::ReplicaOptions;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::replica_tasks::ReplicaTasks;
 use crate::scrub::Scrub;
+use crate::snapshot::transfers::SnapshotProgress;
 use crate::versions::Versions;
 
 mod cold;
@@ -372,6 +374,20 @@ impl Replica {
                 }
             }
         })
+    }
+
+    /// Returns the progress of the snapshot that this replica, as the leader, is sending to `node`.
+    #[must_use]
+    pub fn snapshot_progress(&self, node: u64) -> Option<SnapshotProgress> {
+        self.inner.transfers.to(node)
+    }
+
+    /// Returns the memory that the log takes. Every entry stays in memory until a snapshot covers it.
+    #[must_use]
+    pub fn log_size(&self) -> LogSize {
+        let ReplicaTasks { log, snapshots, options, .. } = &*self.inner;
+        let proportionate = snapshots.share_of_current(options.snapshot_log_percent);
+        LogSize { bytes: log.bytes(), bytes_max: proportionate.max(options.snapshot_log_bytes) }
     }
 
     /// Returns the disk id of the data directory: a random number drawn on first use, independent of the node id.

@@ -2,6 +2,7 @@
 
 use std::io::{self, Read, Write};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use futures::FutureExt;
@@ -28,6 +29,13 @@ pub(crate) struct SnapshotFile {
     pub(crate) file: Arc<dyn DiskFile>,
     pub(crate) name: String,
     pub(crate) head: SnapshotHead,
+}
+
+impl SnapshotFile {
+    /// Returns the length of the file, in bytes.
+    pub(crate) fn bytes(&self) -> u64 {
+        file_bytes(self.head.content_bytes)
+    }
 }
 
 impl std::fmt::Debug for SnapshotFile {
@@ -266,6 +274,8 @@ struct ChunkReader {
     chunk: Vec<u8>,
     at: usize,
     digest: Xxh3,
+    /// Receives `offset` after each chunk.
+    progress: Arc<AtomicU64>,
 }
 
 impl ChunkReader {
@@ -285,6 +295,7 @@ impl ChunkReader {
             chunk: Vec::new(),
             at: 0,
             digest: Xxh3::new(),
+            progress: Arc::default(),
         }
     }
 
@@ -313,6 +324,7 @@ impl ChunkReader {
         self.read_bytes += u64::from(length);
         self.number += 1;
         self.at = 0;
+        self.progress.store(self.offset, Ordering::Relaxed);
         Ok(true)
     }
 
@@ -366,8 +378,17 @@ pub(crate) async fn verify(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io:
 
 /// Decodes the state and verifies all checksums.
 pub(crate) async fn load(disk: &Arc<dyn Disk>, snapshot: &SnapshotFile) -> io::Result<State> {
+    load_with_progress(disk, snapshot, Arc::default()).await
+}
+
+/// Like [`load`], and keeps the number of bytes read in `progress`.
+pub(crate) async fn load_with_progress(
+    disk: &Arc<dyn Disk>,
+    snapshot: &SnapshotFile,
+    progress: Arc<AtomicU64>,
+) -> io::Result<State> {
     let source = Source::new(snapshot, disk.path().is_some()).await?;
-    let mut chunks = ChunkReader::new(source, &snapshot.head, disk.cipher());
+    let mut chunks = ChunkReader { progress, ..ChunkReader::new(source, &snapshot.head, disk.cipher()) };
     let state: State = mpss_state_codec::decode(&mut chunks, snapshot.head.content_bytes)?;
     chunks.finish(&snapshot.head)?;
     if state.digest() != snapshot.head.state_digest || state.province() != snapshot.head.province {

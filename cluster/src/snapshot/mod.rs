@@ -12,6 +12,7 @@ pub(crate) mod file;
 pub(crate) mod head;
 pub(crate) mod receiver;
 pub(crate) mod store;
+pub(crate) mod transfers;
 
 #[cfg(test)]
 mod golden_tests;

@@ -12,7 +12,7 @@ use super::head;
 use super::store::{RECEIVING, SnapshotStore};
 use crate::bulk_file::BulkFile;
 use crate::disk_space::DiskGuard;
-use crate::stored::VoteRow;
+use crate::stored::{LogIdRow, VoteRow};
 
 /// Position of a chunk in its snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub(crate) enum ChunkResult {
     Continue,
     /// The sender must restart from offset 0.
     Restart,
-    /// The snapshot is complete and verified.
+    /// The snapshot is complete, and awaits [`Receiver::verify`].
     Complete(SnapshotFile),
 }
 
@@ -104,22 +104,39 @@ impl Receiver {
         if transfer.received < position.file_bytes {
             return Ok(ChunkResult::Continue);
         }
-        transfer.file.sync().await?;
         let name = current.take().expect("it is the current one").name;
-        // A corrupt file is requested again and never loaded.
-        let checked = async {
-            let snapshot = file::open(&self.store.disk, &name, self.store.supported_versions).await?;
-            file::verify(&self.store.disk, &snapshot).await?;
-            Ok::<_, io::Error>(snapshot)
-        };
-        match checked.await {
-            Ok(snapshot) => Ok(ChunkResult::Complete(snapshot)),
+        self.store.loaded_bytes.store(0, Ordering::Relaxed);
+        let opened = file::open(&self.store.disk, &name, self.store.supported_versions).await;
+        Ok(self.discard_if_damaged(&name, opened).await?.map_or(ChunkResult::Restart, ChunkResult::Complete))
+    }
+
+    /// Syncs a complete snapshot and verifies its checksums. Returns `None` if it was damaged and is removed. Blocks.
+    pub(crate) async fn verify(&self, snapshot: SnapshotFile) -> io::Result<Option<SnapshotFile>> {
+        snapshot.file.sync().await?;
+        let verified = file::verify(&self.store.disk, &snapshot).await;
+        Ok(self.discard_if_damaged(&snapshot.name, verified).await?.map(|()| snapshot))
+    }
+
+    /// Returns the number of bytes of the last complete snapshot that have been loaded.
+    pub(crate) fn loaded_bytes(&self) -> u64 {
+        self.store.loaded_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Returns `true` if this replica's current snapshot ends with the entry `last`.
+    pub(crate) fn has_snapshot(&self, last: Option<LogIdRow>) -> bool {
+        self.store.current().is_some_and(|current| current.head.last_log_id == last)
+    }
+
+    /// Removes the file `name` if its check has failed. A corrupt file is requested again and never loaded.
+    async fn discard_if_damaged<T>(&self, name: &str, checked: io::Result<T>) -> io::Result<Option<T>> {
+        match checked {
+            Ok(value) => Ok(Some(value)),
             // A retry would get the same version.
             Err(error) if head::is_other_version(&error) => Err(error),
             Err(error) => {
                 tracing::warn!(%error, "a snapshot arrived damaged");
-                self.store.disk.remove(&name).await?;
-                Ok(ChunkResult::Restart)
+                self.store.disk.remove(name).await?;
+                Ok(None)
             }
         }
     }

@@ -5,6 +5,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use mpss_domain::{ProvinceId, State};
 use mpss_runtime::Disk;
@@ -39,6 +40,8 @@ pub(crate) struct SnapshotStore {
     pub(crate) published: watch::Sender<()>,
     /// Signalled when a transfer fails in a way that suggests damage to the current snapshot.
     pub(crate) send_failed: Arc<Notify>,
+    /// Number of bytes of the received snapshot that have been loaded.
+    pub(crate) loaded_bytes: Arc<AtomicU64>,
 }
 
 /// Returns the file name of the snapshot whose last entry is `last`.
@@ -66,6 +69,7 @@ impl SnapshotStore {
             writing: tokio::sync::Mutex::default(),
             published: watch::Sender::new(()),
             send_failed: Arc::default(),
+            loaded_bytes: Arc::default(),
         }
     }
 
@@ -100,6 +104,7 @@ impl SnapshotStore {
         if snapshot.head.province != province {
             return Err(StartError::Foreign(format!("{newest} is of another province")));
         }
+        tracing::info!(snapshot = newest, bytes = snapshot.bytes(), "loading the snapshot");
         let state = file::load(&disk, &snapshot).await.map_err(damaged)?;
         // Older snapshots are removed only now, so that an operator still has them if the newest is corrupt.
         for older in names {
@@ -134,6 +139,16 @@ impl SnapshotStore {
     /// Waits until a snapshot that is being written has been published.
     pub(crate) async fn wait_until_idle(&self) {
         drop(self.writing.lock().await);
+    }
+
+    /// Returns `true` while a snapshot is being written or published.
+    pub(crate) fn is_writing(&self) -> bool {
+        self.writing.try_lock().is_err()
+    }
+
+    /// Returns `percent` percent of the current snapshot's size, in bytes, or 0 if there is none.
+    pub(crate) fn share_of_current(&self, percent: u64) -> u64 {
+        self.current.lock().as_ref().map_or(0, |current| current.bytes().saturating_mul(percent) / 100)
     }
 
     /// Returns the current snapshot.

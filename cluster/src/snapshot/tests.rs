@@ -211,14 +211,17 @@ async fn receiver_accepts_only_ordered_intact_chunks() {
     );
     let mut corrupted = bytes[half..].to_vec();
     corrupted[1_000] ^= 1;
-    assert!(
-        matches!(receiver.take(position(1, half), &corrupted).await.unwrap(), ChunkResult::Restart),
-        "corrupted in transit"
-    );
+    let ChunkResult::Complete(damaged) = receiver.take(position(1, half), &corrupted).await.unwrap() else {
+        panic!("it is complete")
+    };
+    assert!(receiver.verify(damaged).await.unwrap().is_none(), "corrupted in transit");
     assert!(matches!(receiver.take(position(3, 0), &bytes[..half]).await.unwrap(), ChunkResult::Continue));
     let ChunkResult::Complete(received) = receiver.take(position(3, half), &bytes[half..]).await.unwrap() else {
         panic!("it is complete")
     };
+    let received = receiver.verify(received).await.unwrap().expect("it is intact");
+    file::load_with_progress(&store.disk, &received, store.loaded_bytes.clone()).await.unwrap();
+    assert_eq!(receiver.loaded_bytes(), bytes.len() as u64);
     store.accept(received).await.unwrap();
     assert_eq!(target.names("snapshots"), [name]);
     target.crash(Crash::Lost);

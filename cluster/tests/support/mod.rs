@@ -61,6 +61,7 @@ pub struct TcpGroup {
 pub fn quick(options: &mut ReplicaOptions) {
     options.segment_bytes = 1 << 20;
     options.disk_reserve_bytes = 4 << 20;
+    options.snapshot_log_percent = 0;
     options.heartbeat = Duration::from_millis(50);
     options.election_min = Duration::from_millis(200);
     options.election_max = Duration::from_millis(400);

@@ -132,6 +132,7 @@ alarms! {
     Quarantine "quarantine" Major 10 any "有指令或定时任务被隔离" "Command or timer quarantined";
     DayUncertified "day_uncertified" Major 300 any "日终轧账逾期未完成" "Day not certified";
     ProvinceClosed "province_closed" Critical 10 any "数据恢复后尚未开放业务" "Province closed after a restore";
+    MemoryLow "memory_low" Warning 10 any "内存即将不足" "Memory running low";
 }
 
 impl AlarmCode {

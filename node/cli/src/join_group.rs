@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use mpss_client::endpoints;
+use mpss_client::{ReplicaInfo, SnapshotTransfer, endpoints};
 use mpss_config::{MemberSettings, SECRETS_FILE, Settings};
 use mpss_tls::Certificate;
 use mpss_tls::directory::read;
@@ -20,6 +20,10 @@ use super::{Failure, Printer};
 
 /// Poll interval while waiting for the new node.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// Number of polls between two lines of progress.
+const POLLS_PER_LINE: u32 = 20;
+/// Number of log entries that the new node may have left to apply when it becomes a voter.
+const UNAPPLIED_ENTRIES_MAX: u64 = 1_000;
 
 pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
@@ -75,8 +79,11 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
         Ok(members.iter().filter(|one| one.votes).map(|one| one.node).collect())
     };
     if !voters()?.contains(&number) {
-        printer.line(format!("replica {number} is catching up as a learner; if this command times out, run it again"));
+        printer.line(format!(
+            "replica {number} is catching up as a learner; if this command is interrupted, run it again"
+        ));
         group.send(&via, &endpoints::add_learner(number, &member.raft_address, url))?;
+        wait_until_caught_up(&group, &via, number, printer)?;
     }
     let wanted: BTreeSet<_> =
         voters()?.into_iter().filter(|voter| Some(*voter) != arguments.replace).chain([number]).collect();
@@ -85,6 +92,45 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
     let up_to_date = all.iter().filter(|one| one.health == ReplicaCondition::UpToDate).count();
     printer.conclude(format!("replica {number} votes; {up_to_date} of {} up to date", all.len()));
     Ok(())
+}
+
+/// Polls until the learner `number` has caught up, and prints its progress. A large province takes many minutes, so
+/// there is no timeout.
+fn wait_until_caught_up(group: &Group, via: &str, number: u64, printer: &mut Printer) -> Result<(), Failure> {
+    for poll in (0..POLLS_PER_LINE).cycle() {
+        let replicas = group.send(via, &endpoints::cluster())?.replicas;
+        let learner = replicas.iter().find(|replica| replica.node == number);
+        let learner = learner.ok_or_else(|| Failure::check(format!("replica {number} was removed from the group")))?;
+        let Some(work) = remaining_transfer(learner).or_else(|| remaining_replay(group, via, number)) else { break };
+        if poll == 0 {
+            printer.line(format!("replica {number} {work}"));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    Ok(())
+}
+
+/// Describes what the leader still has to send to `learner`. Returns `None` if the learner has the log.
+fn remaining_transfer(learner: &ReplicaInfo) -> Option<String> {
+    if let Some(SnapshotTransfer { total_bytes, received_bytes, loaded_bytes }) = learner.snapshot {
+        let (verb, bytes) =
+            if received_bytes < total_bytes { ("receiving", received_bytes) } else { ("loading", loaded_bytes) };
+        return Some(format!("is {verb} the snapshot: {} of {} MiB", bytes >> 20, total_bytes.div_ceil(1 << 20)));
+    }
+    match (learner.health, learner.lag) {
+        (ReplicaCondition::Unreachable, _) => Some("does not respond to the leader; check its log".to_owned()),
+        (ReplicaCondition::UpToDate, _) if learner.replicated > Some(0) => None,
+        (_, Some(lag)) => Some(format!("is receiving the log: {lag} entries are left")),
+        (_, None) => Some("is waiting for a leader".to_owned()),
+    }
+}
+
+/// Describes the entries that replica `number` has received and not applied. Returns `None` if they are few, or if the
+/// replica does not say: it can vote without having applied them.
+fn remaining_replay(group: &Group, via: &str, number: u64) -> Option<String> {
+    let log = group.get_once(via, endpoints::cluster_of(number)).ok()?.log;
+    let left = log.committed.saturating_sub(log.applied);
+    (left > UNAPPLIED_ENTRIES_MAX).then(|| format!("is applying the log: {left} entries are left"))
 }
 
 fn member_of(settings: &Settings) -> MemberSettings {

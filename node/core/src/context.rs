@@ -346,6 +346,7 @@ pub fn replica_options(settings: &Settings, province: ProvinceId) -> ReplicaOpti
         segment_bytes: replication.segment_bytes,
         disk_reserve_bytes: replication.disk_reserve_bytes,
         snapshot_log_bytes: replication.snapshot_log_bytes,
+        snapshot_log_percent: replication.snapshot_log_percent,
         snapshot_interval: ms(replication.snapshot_interval_ms),
         digest_interval_entries: replication.digest_interval_entries,
         state_version_max: StateVersion(replication.state_version_max),

@@ -234,6 +234,15 @@ const GAUGES: &[(&str, &str)] = &[
     ("process_start_time_seconds", "Unix time at which the node started"),
     ("mpss_disk_size_bytes", "Size of the fullest file system of the data directory"),
     ("mpss_disk_until_full_seconds", "Time until only the disk reserve is left; absent unless the disk is filling"),
+    ("mpss_memory_peak_bytes", "Estimated resident memory at the end of the next snapshot"),
+    (
+        "mpss_memory_limit_bytes",
+        "The cgroup's memory limit, or what the machine has left for this node if that is less",
+    ),
+    (
+        "mpss_replica_log_bytes",
+        "Size of the log entries in memory, which a restart replays unless a snapshot covers them",
+    ),
     ("mpss_snapshot_timestamp_seconds", "Unix time of the newest snapshot; absent if it is from before the start"),
     ("mpss_snapshot_writing", "1 while this replica writes a snapshot of its state, else 0"),
     ("mpss_outbox_oldest_age_seconds", "Time for which the oldest effect has been due, by kind"),

@@ -6,6 +6,7 @@
 pub mod clock;
 pub mod disk;
 pub mod handshake;
+mod memory_usage;
 mod proxy_protocol;
 pub mod random;
 pub mod spawner;
@@ -29,5 +30,6 @@ use crate::{Env, Spawner, Transport};
 /// Fails if the directory is locked or cannot be opened.
 pub fn env_over(data_dir: &Path, transport: Arc<dyn Transport>, spawner: Arc<dyn Spawner>) -> std::io::Result<Env> {
     let disk = FileDisk::open(data_dir)?;
-    Ok(Env::new(Arc::new(TokioClock::new()), Arc::new(OsRandom), spawner, Arc::new(disk), transport))
+    let env = Env::new(Arc::new(TokioClock::new()), Arc::new(OsRandom), spawner, Arc::new(disk), transport);
+    Ok(Env { memory_usage: memory_usage::of_self, ..env })
 }

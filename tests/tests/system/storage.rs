@@ -32,6 +32,7 @@ fn journal_plan() -> Plan {
     plan(&[PROVINCE], 3)
         .set(UNLIMITED_SUBSCRIBERS)
         .set("journal.hot_ms = 1000")
+        .set("replication.snapshot_log_percent = 0")
         .set("replication.snapshot_interval_ms = 1000")
 }
 

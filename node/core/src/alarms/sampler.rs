@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use mpss_alarms::TaskHealth;
-use mpss_alarms::windows::{self, CommitHistory, CounterWindow, SpaceTrend};
+use mpss_alarms::windows::{self, CommitHistory, CounterWindow, SpaceTrend, StateSize};
 use mpss_alarms::{BackupHealth, CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth};
+use mpss_alarms::{MemoryHealth, TaskHealth};
 use mpss_cluster::scrub::DataKind;
 use mpss_cluster::{Contact, ReplicaStatus, Role, SYNC_BUCKETS_MS};
 use mpss_config::Partner;
@@ -23,6 +23,7 @@ const SYNCS_S: u32 = 60;
 const BACKUP_ERRORS_S: u32 = 30;
 const REQUESTS_S: u32 = 20;
 const CALLS_S: u32 = 300;
+const STATE_SIZE_S: u32 = 1_800;
 const DAY_S: i64 = 86_400;
 
 /// Returns the name of the link that carries the calls of `rail`.
@@ -62,6 +63,7 @@ pub(super) struct Sampler {
     requests: CounterWindow<2>,
     calls: BTreeMap<String, CounterWindow<2>>,
     space: SpaceTrend,
+    state_size: StateSize,
     commits: CommitHistory,
     /// The index of the newest snapshot, and when it appeared.
     snapshot: Option<(u64, Option<Duration>)>,
@@ -106,6 +108,7 @@ impl Sampler {
             clock_ahead_ms: contact.clock_ahead_ms,
             snapshot_age_ms,
             disk: self.disk(context, now),
+            memory: self.memory(context, now),
             group_has_backup: backup.is_some() || alarms.with_table(|table, _| table.peer_has_backup()),
             backup,
             replicas: self.replicas(context, &status, &contact, now),
@@ -140,6 +143,15 @@ impl Sampler {
             hours_until_full: hours_until_full.map(int64),
             sync_p99_ms: windows::p99(&SYNC_BUCKETS_MS, &self.syncs.increase(now, span, context.replica.sync_counts())),
         }
+    }
+
+    fn memory(&mut self, context: &Context, now: Duration) -> Option<MemoryHealth> {
+        let usage = (context.env.memory_usage)()?;
+        let log = context.replica.log_size();
+        let span = context.alarms.0.timing.seconds(STATE_SIZE_S);
+        let state_bytes = self.state_size.lowest(now, span, usage.resident_bytes.saturating_sub(log.bytes));
+        let peak_bytes = usage.resident_bytes.max(2 * state_bytes + log.bytes.max(log.bytes_max));
+        Some(MemoryHealth { resident_bytes: usage.resident_bytes, peak_bytes, limit_bytes: usage.limit_bytes })
     }
 
     fn backup(&mut self, context: &Context, now: Duration) -> Option<BackupHealth> {

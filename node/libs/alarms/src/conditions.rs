@@ -6,12 +6,14 @@ use mpss_domain::LogTime;
 use mpss_domain::alarms::AlarmCode::*;
 use mpss_domain::alarms::{Alarm, AlarmCode, Severity};
 
-use crate::{NodeHealth, Timing};
+use crate::{MemoryHealth, NodeHealth, Timing};
 
 const LAG_ENTRIES_MAX: u64 = 10_000;
 const LAG_MAX_S: u32 = 30;
 const FULL_WITHIN_HOURS: u64 = 72;
 const FREE_PERCENT_MIN: u64 = 10;
+/// Share of the memory limit above which the estimated peak raises a warning, and the resident memory a major alarm.
+const MEMORY_PERCENT_MAX: u64 = 85;
 const SYNC_P99_MAX_MS: u64 = 50;
 const CLOCK_OFFSET_MAX_MS: u64 = 1_000;
 /// Minimum number of calls from which the share without a response means anything.
@@ -105,6 +107,14 @@ impl Conditions<'_> {
         }
         if let Some(ms) = disk.sync_p99_ms.filter(|ms| *ms > SYNC_P99_MAX_MS) {
             self.add(DiskSlow, &node, format!("the 99th percentile of the log's syncs is up to {ms} ms"));
+        }
+        if let Some(MemoryHealth { resident_bytes, peak_bytes, limit_bytes }) = health.memory {
+            let bytes_max = limit_bytes / 100 * MEMORY_PERCENT_MAX;
+            if peak_bytes > bytes_max {
+                let [resident, peak, limit] = [resident_bytes, peak_bytes, limit_bytes].map(|bytes| bytes >> 20);
+                let about = format!("{resident} of {limit} MiB are in use, and a snapshot may take that to {peak} MiB");
+                self.add_escalating(MemoryLow, &node, about, peak_bytes > limit_bytes || resident_bytes > bytes_max);
+            }
         }
         if health.clock_ahead_ms.unsigned_abs() > CLOCK_OFFSET_MAX_MS {
             self.add(ClockOffset, &node, format!("the clock is {:+} ms from the group's", health.clock_ahead_ms));

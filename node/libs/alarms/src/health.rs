@@ -34,6 +34,8 @@ pub struct NodeHealth {
     pub snapshot_age_ms: Option<u64>,
     /// The volume of the data directory.
     pub disk: DiskHealth,
+    /// The memory of the process; null if it cannot be measured.
+    pub memory: Option<MemoryHealth>,
     /// The node's backup; null if `backup.dir` is not set.
     pub backup: Option<BackupHealth>,
     /// Whether any replica is known to have a backup.
@@ -85,6 +87,17 @@ pub struct DiskHealth {
     pub hours_until_full: Option<u64>,
     /// Upper bound of the 99th percentile of the log's syncs in the last minute, in ms; null if there were none.
     pub sync_p99_ms: Option<u64>,
+}
+
+/// The memory of a node's process.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, ToSchema)]
+pub struct MemoryHealth {
+    /// Resident memory, in bytes.
+    pub resident_bytes: u64,
+    /// Estimated resident memory at the end of the next snapshot, in bytes; at least `resident_bytes`.
+    pub peak_bytes: u64,
+    /// The cgroup's limit, or what the machine has left for the process if that is less, in bytes.
+    pub limit_bytes: u64,
 }
 
 /// Progress of a backup.

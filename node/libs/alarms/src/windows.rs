@@ -11,6 +11,23 @@ pub const GUESSES_MIN: usize = 100;
 /// Number of addresses at which the half with the fewest failures is dropped.
 const ADDRESSES_MAX: usize = 4_096;
 
+/// Recent sizes of a process without its log, from which the memory that a snapshot needs is estimated.
+///
+/// A snapshot holds a copy-on-write view, so the state doubles if every page changes meanwhile. The size of the state
+/// is the lowest recent sample, because the later ones may already include such copies, or memory that is not yet
+/// returned to the system.
+#[derive(Debug, Default)]
+pub struct StateSize(VecDeque<(Duration, u64)>);
+
+impl StateSize {
+    /// Adds a sample, and returns the lowest within `span`, in bytes.
+    pub fn lowest(&mut self, now: Duration, span: Duration, bytes: u64) -> u64 {
+        self.0.retain(|(at, earlier)| *earlier < bytes && *at + span > now);
+        self.0.push_back((now, bytes));
+        self.0.front().map_or(bytes, |(_, lowest)| *lowest)
+    }
+}
+
 /// Recent values of `N` counters that start at zero.
 #[derive(Debug, Default)]
 pub struct CounterWindow<const N: usize>(VecDeque<(Duration, [u64; N])>);

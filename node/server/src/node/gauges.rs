@@ -61,6 +61,7 @@ fn sample(context: &Context) {
 }
 
 fn sample_storage(replica: &Replica) {
+    gauge!("mpss_replica_log_bytes").set(replica.log_size().bytes as f64);
     let health = replica.journal_store().health();
     gauge!("mpss_journal_bytes").set(health.bytes as f64);
     gauge!("mpss_journal_missing_bytes").set(health.missing_bytes as f64);
@@ -135,6 +136,10 @@ fn record_health(health: &NodeHealth) {
     }
     if let Some(hours) = health.disk.hours_until_full {
         gauge!("mpss_disk_until_full_seconds").set(hours.saturating_mul(3_600) as f64);
+    }
+    if let Some(memory) = health.memory {
+        gauge!("mpss_memory_peak_bytes").set(memory.peak_bytes as f64);
+        gauge!("mpss_memory_limit_bytes").set(memory.limit_bytes as f64);
     }
     if let Some(age) = health.snapshot_age_ms {
         gauge!("mpss_snapshot_timestamp_seconds").set(ms(health.sampled_at_ms.saturating_sub(age)));

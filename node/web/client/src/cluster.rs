@@ -138,6 +138,8 @@ pub struct ReplicaInfo {
     /// Time since the leader's last contact with the replica, in ms; null if unknown.
     #[schema(example = 40)]
     pub silent_ms: Option<u64>,
+    /// The snapshot that the leader is sending to the replica; null if there is none.
+    pub snapshot: Option<SnapshotTransfer>,
     /// The oldest state version that the replica's binary supports; null if unknown.
     #[schema(example = 1)]
     pub oldest_state_version: Option<u16>,
@@ -145,6 +147,18 @@ pub struct ReplicaInfo {
     /// support.
     #[schema(example = 2)]
     pub newest_state_version: Option<u16>,
+}
+
+/// Progress of a snapshot that is being sent to a replica. The replica loads it after it has received all of it.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[schema(as = ClusterSnapshotTransfer)]
+pub struct SnapshotTransfer {
+    /// Size of the snapshot, in bytes.
+    pub total_bytes: u64,
+    /// Number of bytes that the replica has received.
+    pub received_bytes: u64,
+    /// Number of bytes that the replica has loaded into memory.
+    pub loaded_bytes: u64,
 }
 
 /// A province that this node is configured to exchange purchases with.

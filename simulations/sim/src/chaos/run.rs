@@ -83,6 +83,7 @@ impl ChaosPlan {
             .set(UNLIMITED_SUBSCRIBERS)
             .set(format!("replication.segment_bytes = {SEGMENT_BYTES}"))
             .set(format!("replication.snapshot_log_bytes = {SNAPSHOT_LOG_BYTES}"))
+            .set("replication.snapshot_log_percent = 0")
             .set("replication.snapshot_interval_ms = 20000")
             .set("replication.digest_interval_entries = 100")
     }

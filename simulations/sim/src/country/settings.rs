@@ -30,6 +30,7 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     // Small enough that a suddenly filled disk still stops some replicas.
     line("replication.disk_reserve_bytes = 8192".to_owned());
     line("replication.snapshot_log_bytes = 262144".to_owned());
+    line("replication.snapshot_log_percent = 0".to_owned());
     line("replication.digest_interval_entries = 50".to_owned());
     // As for replicas that are far apart: a slow link takes up to half a second each way.
     line("replication.heartbeat_ms = 100".to_owned());

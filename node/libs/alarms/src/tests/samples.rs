@@ -24,6 +24,18 @@ fn found(change: Change, value: u64) -> String {
     conditions::of(&health, TIMING).iter().map(describe).collect::<Vec<_>>().join(", ")
 }
 
+fn memory(resident_bytes: u64, peak_bytes: u64) -> Option<crate::MemoryHealth> {
+    Some(crate::MemoryHealth { resident_bytes, peak_bytes, limit_bytes: 1_000 })
+}
+
+#[test]
+fn state_size_ignores_the_copies_of_a_snapshot_and_follows_lasting_growth() {
+    let mut size = crate::windows::StateSize::default();
+    let samples = [(0, 100), (10, 190), (20, 110), (30, 150), (40, 150), (50, 150)];
+    let lowest = samples.map(|(now, bytes)| size.lowest(Duration::from_secs(now), Duration::from_secs(25), bytes));
+    assert_eq!(lowest, [100, 100, 100, 110, 110, 150]);
+}
+
 #[test]
 fn each_condition_begins_at_its_threshold() {
     #[rustfmt::skip]
@@ -40,6 +52,9 @@ fn each_condition_begins_at_its_threshold() {
         (|health, n| (health.disk.free_bytes, health.disk.total_bytes) = (n, Some(1_000)), 100, 99, "disk_filling node:1 major"),
         (|health, n| health.disk.hours_until_full = Some(n), 72, 71, "disk_filling node:1 major"),
         (|health, n| health.disk.sync_p99_ms = Some(n), 50, 100, "disk_slow node:1 major"),
+        (|health, n| health.memory = memory(400, n), 850, 1_000, "memory_low node:1 warning"),
+        (|health, n| health.memory = memory(400, n), 850, 1_001, "memory_low node:1 major"),
+        (|health, n| health.memory = memory(n, n), 850, 851, "memory_low node:1 major"),
         (|health, n| health.clock_ahead_ms = -n.cast_signed(), 1_000, 1_001, "clock_offset node:1 major"),
         (|health, n| health.certificates = certificate("server", n), 14, 13, "certificate_expiring node:1/certificate:server warning"),
         (|health, n| health.certificates = certificate("province", n), 180, 29, "certificate_expiring node:1/certificate:province major"),

@@ -8,8 +8,10 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::leader::{TO_LEADER, remote_leader};
-use mpss_client::{ClusterResponse, ConnectedProvince, LogInfo, MembersRequest, NodeChecks, ReplicaInfo, Topology};
-use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role};
+use mpss_client::{
+    ClusterResponse, ConnectedProvince, LogInfo, MembersRequest, NodeChecks, ReplicaInfo, SnapshotTransfer, Topology,
+};
+use mpss_cluster::{Contact, Member, MembershipError, ReplicaStatus, Role, SnapshotProgress};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::topology;
 use mpss_domain::Command;
@@ -64,10 +66,16 @@ pub(crate) fn describe_group(api: &ApiState) -> ClusterResponse {
     let provinces = api.context.peer_urls().into_keys().map(|province| ConnectedProvince { province: province.into() });
     let status = &replica.watch().borrow().clone();
     let (versions, contact) = (replica.versions(), replica.contact());
-    let replica = |node: &u64, member: &Member, votes: bool| ReplicaInfo {
-        oldest_state_version: versions.supported.get(node).map(|range| range.oldest.0),
-        newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
-        ..describe_replica((status, &contact), *node, member, votes)
+    let replica = |node: &u64, member: &Member, votes: bool| {
+        let snapshot = replica.snapshot_progress(*node).map(describe_transfer);
+        let info = describe_replica((status, &contact), *node, member, votes);
+        ReplicaInfo {
+            oldest_state_version: versions.supported.get(node).map(|range| range.oldest.0),
+            newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
+            health: if snapshot.is_some() { ReplicaCondition::Behind } else { info.health },
+            snapshot,
+            ..info
+        }
     };
     let voters = status.voters.iter().map(|(node, member)| replica(node, member, true));
     let learners = status.learners.iter().map(|(node, member)| replica(node, member, false));
@@ -104,6 +112,11 @@ pub(crate) fn describe_group(api: &ApiState) -> ClusterResponse {
     }
 }
 
+fn describe_transfer(progress: SnapshotProgress) -> SnapshotTransfer {
+    let SnapshotProgress { total_bytes, received_bytes, loaded_bytes } = progress;
+    SnapshotTransfer { total_bytes, received_bytes, loaded_bytes }
+}
+
 fn describe_replica(
     (status, contact): (&ReplicaStatus, &Contact),
     node: u64,
@@ -135,6 +148,7 @@ fn describe_replica(
             None => ReplicaCondition::Unknown,
         },
         silent_ms: contact.replicas.get(&node).map(|silent| silent.as_millis() as u64),
+        snapshot: None,
         oldest_state_version: None,
         newest_state_version: None,
     }
