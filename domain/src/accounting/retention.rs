@@ -11,7 +11,7 @@ use crate::accounting::settlement::Settlement;
 use crate::base::ids::IssuedId;
 use crate::base::money::Money;
 use crate::base::table::Table;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::BusinessDay;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -56,20 +56,6 @@ fn remove_old<K: Ord + Copy, V: Clone, const LEAF: usize>(
         .take(rows_max)
         .collect();
     keys.iter().filter_map(|key| table.remove(key)).collect()
-}
-
-/// Prunes the rows that have the same retention as payments.
-pub(crate) fn prune_with_payments(state: &mut State, before: LogTime, rows_max: usize) {
-    // Up to `rows_max` payments are pruned, and each has up to three rows here.
-    let (rows, rows_max) = (&mut state.accounting, 4 * rows_max);
-    remove_old(
-        &mut rows.clearing.response_days,
-        rows_max,
-        |bits, _| crate::base::ids::PaymentId::from_bits(*bits).issued_at() < before,
-        |_| true,
-    );
-    remove_old(&mut rows.cdrs.product_details, rows_max, |id, _| id.issued_at() < before, |_| true);
-    remove_old(&mut rows.cdrs.taxes, rows_max, |id, _| id.issued_at() < before, |_| true);
 }
 
 /// Prunes one batch of old rows. Returns `true` if more may remain.

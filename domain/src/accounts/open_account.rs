@@ -188,5 +188,8 @@ pub(crate) fn view_of(state: &State, id: AccountId, paid_out: Money) -> Outcome 
     let mut account = state.account(id).expect("the rule has looked up the account").clone();
     let today = state.now.business_day();
     (account.used, account.used_day) = (account.used_on(today), today);
-    Outcome::Account(Box::new(AccountView { limits: state.limits_of(&account), account, paid_out }))
+    let withdrawal = state.newest_withdrawal(id);
+    let withdrawal =
+        withdrawal.filter(|newest| state.withdrawal(newest.id).is_some_and(|row| row.index == state.index));
+    Outcome::Account(Box::new(AccountView { limits: state.limits_of(&account), account, paid_out, withdrawal }))
 }

@@ -29,12 +29,28 @@ impl IdSource {
         }
         I::issue(LogTime(self.ms), province, self.serial)
     }
+
+    /// Returns two ids whose bits are consecutive, so that eviction finds a payment by its order's key.
+    pub(crate) fn issue_pair<A: IssuedId, B: IssuedId>(&mut self, now: LogTime, province: ProvinceId) -> (A, B) {
+        let mut first: A = self.issue(now, province);
+        if self.serial == u16::MAX {
+            first = self.issue(now, province);
+        }
+        (first, self.issue(now, province))
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::base::ids::OrderId;
+
+    #[test]
+    fn pair_at_the_end_of_a_millisecond_is_consecutive() {
+        let mut source = IdSource { ms: FIRST_MS, serial: u16::MAX - 1 };
+        let (first, second): (OrderId, OrderId) = source.issue_pair(LogTime(FIRST_MS), ProvinceId::NATIONAL);
+        assert_eq!(first.bits() + 1, second.bits());
+    }
 
     #[test]
     fn ids_are_unique_at_constant_log_time() {

@@ -1,4 +1,4 @@
-//! Evicts final orders, payments and stored replies to the on-disk journal. Before a command uses an evicted (cold)
+//! Evicts finished transactions and stored replies to the on-disk journal. Before a command uses an evicted (cold)
 //! row, the proposer recalls it with a proof that `apply` verifies (decision 0113).
 //!
 //! ```text
@@ -15,6 +15,7 @@ pub(crate) mod check;
 pub(crate) mod evict;
 pub(crate) mod keys;
 pub(crate) mod losses;
+pub(crate) mod natural_keys;
 pub(crate) mod pins;
 mod prove;
 mod queries;
@@ -22,14 +23,16 @@ pub(crate) mod recall;
 pub(crate) mod replies;
 pub(crate) mod residency;
 pub(crate) mod rows;
+pub(crate) mod status;
 mod store;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::natural_keys::NaturalKey;
 pub use self::prove::{ColdJournal, NotOnDisk};
 pub use self::recall::{Proof, Recall};
 pub use self::store::{Block, ColdRecord, ColdStoreKind, Digest};
-use crate::base::ids::{AnyId, ApprovalId, BillNumber, DifferenceId, EffectId, IssuedId, OrderId, SpId};
+use crate::base::ids::{AnyId, ApprovalId, DifferenceId, EffectId, IssuedId, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -46,7 +49,7 @@ const STAY_MS: u64 = 15_000;
 pub struct ColdPolicy {
     /// Time for which final rows stay in memory, in ms of log time.
     pub after_ms: u64,
-    /// Number of orders, payments or stored replies in memory above which they are evicted after at most 30 s.
+    /// Number of transactions or stored replies in memory above which they are evicted after at most 30 s.
     pub rows_max: u64,
 }
 
@@ -65,8 +68,10 @@ impl ColdPolicy {
 /// A reference to rows that may have been evicted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ColdRef {
-    /// An order, a payment or a call; rows of other ids are never evicted.
+    /// A transaction or one of its calls; rows of other ids are never evicted.
     Id(AnyId),
+    /// The transactions that this value finds.
+    Natural(NaturalKey),
     /// The call with this serial.
     Serial(u64),
     /// The stored reply to a request id, and the rows that it refers to.
@@ -79,7 +84,13 @@ impl<I: IssuedId> From<I> for ColdRef {
     }
 }
 
-/// A row that keeps an order in memory for as long as that row exists.
+impl From<NaturalKey> for ColdRef {
+    fn from(natural: NaturalKey) -> Self {
+        Self::Natural(natural)
+    }
+}
+
+/// A row that keeps a transaction in memory for as long as that row exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Pin {
     /// A notification whose content is read from the order when it is sent.
@@ -131,18 +142,19 @@ pub(crate) struct ColdRows {
     pub(crate) policy: Option<ColdPolicy>,
     /// Index of the log entry that set the first policy.
     since: u64,
-    orders: store::ColdStore,
-    /// Keys whose block lacks their newest rows: the digest of their late record, or `None` while they are in memory.
-    late: Table<u64, Option<Digest>, 64>,
+    transactions: store::ColdStore,
+    /// The digest of the late record of each evicted key whose block lacks its newest rows.
+    late: Table<u64, store::LateDigest, 256>,
+    /// Keys whose rows have returned to memory, so that no record has the newest ones.
+    recalled: Table<u64, (), 128>,
     /// Keys whose rows are all in memory or proved not to exist, each with the time of its next review.
     resident: Table<u64, LogTime, 64>,
     /// `resident`, ordered by review time.
     reviews: Table<(LogTime, u64), (), 128>,
-    /// The payment's key and the serial of each call evicted with its payment, until a block holds this pointer.
+    /// The transaction's key and the serial of each call evicted with it, until a block holds this pointer.
     call_pointers: Table<u64, (u64, u64), 64>,
     pins: Table<u64, Vec<Pin>, 32>,
-    /// Evicted orders that paid a bill, which stays marked as paid.
-    pub(crate) paid_bills: Table<OrderId, (SpId, BillNumber), 64>,
+    natural_keys: natural_keys::NaturalKeyIndex,
     /// Totals of evicted orders for the last [`rows::SALES_DAYS`] days.
     sales: Table<(BusinessDay, SpId), Sales, 64>,
     pub(crate) replies: replies::Replies,
@@ -161,7 +173,7 @@ impl ColdRows {
 
     fn store(&self, name: ColdStoreKind) -> &store::ColdStore {
         match name {
-            ColdStoreKind::Orders => &self.orders,
+            ColdStoreKind::Transactions => &self.transactions,
             ColdStoreKind::Replies => &self.replies.store,
         }
     }
@@ -172,8 +184,10 @@ impl ColdRows {
 pub struct ColdCounts {
     /// Pages whose digest is kept.
     pub pages: usize,
-    /// Orders and payments that have a digest of their own.
+    /// Transactions that have a digest of their own.
     pub late: usize,
+    /// Fingerprints of natural keys.
+    pub natural_keys: usize,
     /// Fingerprints of request ids whose reply was evicted.
     pub requests: usize,
     /// Replies in the eviction queue; excludes replies stored before the first policy.

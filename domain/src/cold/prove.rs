@@ -99,7 +99,7 @@ fn proof(
     MissingRow { store, key, request }: MissingRow,
 ) -> Result<Option<Proof>, NotOnDisk> {
     let bare = Proof { store, key, request, row: Vec::new(), block: Vec::new(), page: Vec::new() };
-    if store == ColdStoreKind::Orders && state.cold.late.get(&key).is_some() {
+    if store == ColdStoreKind::Transactions && state.cold.late.get(&key).is_some() {
         return Ok(newest_late(state, journal, key)?.map(|row| Proof { row, ..bare }));
     }
     let Some(block) = block_of(journal, store, key)? else { return Ok(None) };
@@ -116,7 +116,7 @@ fn load_row(state: &mut State, journal: &dyn ColdJournal, row: MissingRow) -> Re
     }
 }
 
-/// Loads missing rows until none is left: a request can lead to its order, and a call to its payment.
+/// Loads missing rows until none is left: a request can lead to its order, and a call to its transaction.
 fn load_missing(
     state: &mut State,
     journal: &dyn ColdJournal,
@@ -170,7 +170,7 @@ impl State {
         for &name in names {
             let name = match name {
                 ColdRef::Serial(serial) if state.may_be_cold(name) => {
-                    payment_of_serial(&state, serial, journal)?.unwrap_or(name)
+                    transaction_of_serial(&state, serial, journal)?.unwrap_or(name)
                 }
                 name => name,
             };
@@ -186,7 +186,7 @@ impl State {
     }
 }
 
-fn payment_of_serial(state: &State, serial: u64, journal: &dyn ColdJournal) -> Result<Option<ColdRef>, NotOnDisk> {
+fn transaction_of_serial(state: &State, serial: u64, journal: &dyn ColdJournal) -> Result<Option<ColdRef>, NotOnDisk> {
     let mut pointers = state.cold.call_pointers.iter().map(|(_, pointer)| *pointer);
     let mut key = pointers.find(|(_, of)| *of == serial).map(|(key, _)| key);
     if key.is_none() {
@@ -210,7 +210,9 @@ fn load_pruned(state: &mut State, order: OrderId, journal: &dyn ColdJournal) -> 
     let key = order.bits();
     let row = match newest_late(state, journal, key)? {
         Some(row) => row,
-        None => block_of(journal, ColdStoreKind::Orders, key)?.map(|block| row_in(&block, key)).unwrap_or_default(),
+        None => {
+            block_of(journal, ColdStoreKind::Transactions, key)?.map(|block| row_in(&block, key)).unwrap_or_default()
+        }
     };
     if let Some(gap) = journal.index_gap(state.index).filter(|_| row.is_empty()) {
         return Err(gap);

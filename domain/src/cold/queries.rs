@@ -22,17 +22,18 @@ impl State {
     /// Returns the log time after which all orders are in memory, or `None` if no block has been evicted.
     #[must_use]
     pub fn cold_until(&self) -> Option<LogTime> {
-        (self.cold.orders.last_key > 0).then(|| time_of(self.cold.orders.last_key))
+        (self.cold.transactions.last_key > 0).then(|| time_of(self.cold.transactions.last_key))
     }
 
     /// Returns the sizes, in rows, of the indexes that stay in memory for evicted rows.
     #[must_use]
     pub fn cold_counts(&self) -> ColdCounts {
         let cold = &self.cold;
-        let pages = cold.orders.pages() + cold.replies.store.pages();
+        let pages = cold.transactions.pages() + cold.replies.store.pages();
         ColdCounts {
             pages,
-            late: cold.late.len(),
+            late: cold.late.len() + cold.recalled.len(),
+            natural_keys: cold.natural_keys.len(),
             requests: cold.replies.fingerprints(),
             hot_replies: cold.replies.len(),
         }

@@ -4,6 +4,7 @@ use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 
 use super::keys::is_cold;
+use super::store::LateDigest;
 use super::{ColdStoreKind, Digest, rows};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -48,7 +49,7 @@ pub(crate) fn recall(state: &mut State, Recall { proofs }: &Recall) -> Outcome {
 pub(super) fn load_proof(state: &mut State, proof: &Proof) -> bool {
     let (&Proof { store, key, request, ref row, .. }, Some(policy)) = (proof, state.cold.policy) else { return false };
     let is_needed = match store {
-        ColdStoreKind::Orders => is_cold(state, key),
+        ColdStoreKind::Transactions => is_cold(state, key),
         ColdStoreKind::Replies => state.cold.replies.rows_with(request).any(|number| number == key),
     };
     if !is_needed {
@@ -63,15 +64,16 @@ pub(super) fn load_proof(state: &mut State, proof: &Proof) -> bool {
         return true;
     }
     if rows::restore(state, key, row) {
-        state.cold.late.insert(key, None);
+        state.cold.late.remove(&key);
+        state.cold.recalled.insert(key, ());
     }
     state.cold.keep_resident(key, state.now.plus_ms(policy.stay_ms()));
     true
 }
 
 fn is_valid(state: &State, Proof { store, key, row, block, page, .. }: &Proof) -> bool {
-    let late = state.cold.late.get(key).copied().flatten().filter(|_| *store == ColdStoreKind::Orders);
-    if late == Some(Digest::of(row)) {
+    let late = state.cold.late.get(key).copied().filter(|_| *store == ColdStoreKind::Transactions);
+    if late == Some(LateDigest::of(row)) {
         return true;
     }
     let is_newest = late.is_none() || is_planted(Mutant::StaleRowRecalled);

@@ -8,6 +8,8 @@
 //!
 //! A key determines its page and block, so a block without the key proves that the row does not exist.
 
+use std::num::NonZeroU16;
+
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128};
 
@@ -42,6 +44,18 @@ impl Digest {
     }
 }
 
+/// 47 bits of a [`Digest`]. Every refund of an evicted order leaves one in memory, and it must only distinguish the
+/// newest record of its key from the few older ones. No value is zero, so a table needs no tag beside it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LateDigest(NonZeroU16, u16, u16);
+
+impl LateDigest {
+    pub(super) fn of(bytes: &[u8]) -> Self {
+        let bits = xxh3_128(bytes);
+        Self(NonZeroU16::MIN | bits as u16, (bits >> 16) as u16, (bits >> 32) as u16)
+    }
+}
+
 /// The rows of all keys after the previous block, up to `last`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Block {
@@ -72,8 +86,8 @@ impl Block {
 /// One of the two stores of evicted rows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ColdStoreKind {
-    /// Orders and payments with their dependent rows, keyed by the bits of their ids.
-    Orders,
+    /// Transactions with their dependent rows, keyed by the bits of their ids.
+    Transactions,
     /// Stored replies, many per row, keyed by a sequence number.
     Replies,
 }
@@ -108,7 +122,7 @@ pub enum ColdRecord {
         #[serde(with = "serde_bytes")]
         bytes: Vec<u8>,
     },
-    /// Call serials, ascending, each with the key of its payment. Banks identify a call only by its serial.
+    /// Call serials, ascending, each with the key of its transaction. Banks identify a call only by its serial.
     Serials(Vec<(u64, u64)>),
 }
 

@@ -277,8 +277,8 @@ fn check_awards(state: &State) -> Result<(), String> {
         let crediting = award.status == AwardStatus::Crediting;
         ensure(crediting == forwarded, || format!("{id} is {:?} and waits for {effect:?}", award.status))?;
         ensure(award.status.is_final() == award.final_at.is_some(), || format!("{id} has no deadline"))?;
-        let of_bet = state.award_of(award.order).map(|award| award.id);
-        ensure(award.status.is_in_effect() == (of_bet == Some(id)), || {
+        let of_bet = state.lottery.awards.bets.get(&award.order).copied();
+        ensure(state.order(award.order).is_none() || award.status.is_in_effect() == (of_bet == Some(id)), || {
             format!("{id} is {:?} and its bet has {of_bet:?}", award.status)
         })?;
         if award.status.is_in_effect() && !award.status.is_final() {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::accounting;
 use crate::accounts::{back_office_freeze, cash, default_account, freeze_account, withdrawal};
 use crate::base::ids::AccountId;
+use crate::base::ids::IssuedId;
 use crate::base::time::LogTime;
 use crate::cold;
 use crate::corporate::{coverage_check, member_notices};
@@ -39,22 +40,13 @@ const NO_HOOKS: ModuleHooks = ModuleHooks { check: |_, _| Ok(()), prune_due: |_,
 
 /// The hooks of all modules, in pruning order. The order affects the replicated state.
 pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
-    ModuleHooks { prune: awards::request::prune_awards, ..NO_HOOKS },
     ModuleHooks {
         check: recharge::check::check_recharges,
-        prune_due: recharge::request::prune_recharges_due,
-        prune: recharge::request::prune_recharges,
+        prune_due: |state, _| recharge::request::prune_failures_due(state),
+        prune: |state, _, rows_max| recharge::request::prune_failures(state, rows_max),
     },
-    ModuleHooks {
-        check: bank_top_up::check::check_bank_top_ups,
-        prune_due: bank_top_up::request::prune_bank_top_ups_due,
-        prune: bank_top_up::request::prune_bank_top_ups,
-    },
-    ModuleHooks {
-        check: |state, _| upp_wallet::sweep::check_sweeps(state),
-        prune_due: upp_wallet::sweep::prune_sweeps_due,
-        prune: upp_wallet::sweep::prune_sweeps,
-    },
+    ModuleHooks { check: bank_top_up::check::check_bank_top_ups, ..NO_HOOKS },
+    ModuleHooks { check: |state, _| upp_wallet::sweep::check_sweeps(state), ..NO_HOOKS },
     ModuleHooks {
         prune_due: |state, _| corporate_calls::prune_due(state),
         prune: |state, _, rows_max| corporate_calls::prune(state, rows_max),
@@ -62,8 +54,8 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     },
     ModuleHooks {
         check: |state, _| binding_request::check::check_binding_requests(state),
+        prune_due: |state, keep_ms| state.binding_requests().next().map(|row| row.id.issued_at().plus_ms(keep_ms)),
         prune: binding_request::commands::prune_binding_requests,
-        ..NO_HOOKS
     },
     ModuleHooks {
         check: |state, _| payment_codes::check::check_codes(state),
@@ -75,11 +67,7 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
         prune_due: |state, _| sms::retention::prune_sms_due(state),
         prune: |state, _, rows_max| sms::retention::prune_sms(state, rows_max),
     },
-    ModuleHooks {
-        check: |state, _| admission::check::check_admissions(state),
-        prune: admission::review::prune_admissions,
-        ..NO_HOOKS
-    },
+    ModuleHooks { check: |state, _| admission::check::check_admissions(state), ..NO_HOOKS },
     ModuleHooks {
         check: |state, _| pin_cards::check::check_vault(state),
         prune: |state, _, _| pin_cards::load::prune_batches(state),
@@ -87,8 +75,8 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     },
     ModuleHooks {
         check: |state, _| state.support.rejections.check(),
+        prune_due: |state, _| state.support.rejections.prune_due(),
         prune: |state, _, rows_max| state.support.rejections.prune(state.now, rows_max),
-        ..NO_HOOKS
     },
     ModuleHooks { check: |state, _| tickets::check::check_tickets(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| bills::check::check_bills(state), ..NO_HOOKS },
@@ -115,43 +103,23 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     ModuleHooks { check: |state, _| crate::compliance::blocklist::check::check_blocklist(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| default_account::check_defaults(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::corporate::customer_check::check_customers(state), ..NO_HOOKS },
-    ModuleHooks {
-        check: |state, _| withdrawal::check::check_withdrawals(state),
-        prune: withdrawal::credit::prune_withdrawals,
-        ..NO_HOOKS
-    },
+    ModuleHooks { check: |state, _| withdrawal::check::check_withdrawals(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::support::recovery::check::check_recovery(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| back_office_freeze::check_back_office_freezes(state), ..NO_HOOKS },
-    ModuleHooks {
-        check: |state, _| cancellation::check_cancellations(state),
-        prune: cancellation::prune_draws,
-        ..NO_HOOKS
-    },
-    ModuleHooks {
-        check: |state, _| requests::check_approval_requests(state),
-        prune: |state, _, rows_max| requests::prune_approvals(state, rows_max),
-        ..NO_HOOKS
-    },
+    ModuleHooks { check: |state, _| cancellation::check_cancellations(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| requests::check_approval_requests(state), ..NO_HOOKS },
     ModuleHooks {
         check: |state, _| crate::corporate::bill_check::check_bills(state),
         prune_due: |state, _| crate::corporate::bill_check::prune_bills_due(state),
         prune: |state, _, rows_max| crate::corporate::bill_check::prune_bills(state, rows_max),
     },
-    ModuleHooks {
-        check: |state, _| accounting::check::check_accounting(state),
-        prune: accounting::retention::prune_with_payments,
-        ..NO_HOOKS
-    },
+    ModuleHooks { check: |state, _| accounting::check::check_accounting(state), ..NO_HOOKS },
     ModuleHooks {
         check: |state, _| cold::check::check_cold(state),
         prune_due: cold::evict::prune_due,
         prune: cold::evict::prune,
     },
-    ModuleHooks {
-        check: |state, _| disputes::check::check_disputes(state),
-        prune: disputes::follow::prune_followed,
-        ..NO_HOOKS
-    },
+    ModuleHooks { check: |state, _| disputes::check::check_disputes(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::corporate::payer_check::check_payers(state), ..NO_HOOKS },
     ModuleHooks {
         check: |state, _| coverage_check::check_coverages(state),

@@ -143,7 +143,7 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
         return Reply { outcome: Outcome::CredentialEnded, index: state.index, replayed: false };
     }
     let not_in_memory = Reply { outcome: Outcome::NotInMemory, index: state.index, replayed: false };
-    if !residency::is_resident(state, &command.command) {
+    if !residency::has_rows_of_command(state, &command.command) {
         return not_in_memory;
     }
     let Some(request) = command.request else {
@@ -160,7 +160,9 @@ fn reply_to(state: &mut State, command: &CommandEnvelope) -> Reply {
         RequestLookup::New(slot) => slot,
         RequestLookup::Duplicate(_) if is_planted(Mutant::DoubleDebitOnRetry) => return mutant_repeat(state, command),
         // The caller will read the rows that the stored outcome refers to, so they must be in memory.
-        RequestLookup::Duplicate(first) if !residency::is_resident(state, &first.outcome) => return not_in_memory,
+        RequestLookup::Duplicate(first) if !residency::has_rows_of_outcome(state, &first.outcome) => {
+            return not_in_memory;
+        }
         RequestLookup::Cold => return not_in_memory,
         RequestLookup::Duplicate(first) => return Reply { outcome: first.outcome, index: first.index, replayed: true },
         RequestLookup::OtherContent => {

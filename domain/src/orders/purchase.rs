@@ -278,9 +278,10 @@ fn place_remote(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result
 }
 
 fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
+    let (id, payment) = state.ids.issue_pair(state.now, state.province);
     let order = Order {
-        id: state.ids.issue(state.now, state.province),
-        payment: state.ids.issue(state.now, state.province),
+        id,
+        payment,
         msisdn: purchase.msisdn,
         home: purchase.home,
         location: purchase.location,

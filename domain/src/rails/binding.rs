@@ -31,6 +31,7 @@ use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::journal::{AccountChange, PostingReason, TopUpSource};
 use crate::state::outcome::Outcome;
+use crate::state::retention::Expiring;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 
@@ -337,6 +338,7 @@ fn close_binding(state: &mut State, id: BindingId, status: BindingStatus) {
         state.rails.active_bindings.insert((row.msisdn, id), ());
     } else {
         state.rails.active_bindings.remove(&(row.msisdn, id));
+        state.retention.schedule(state.now, Expiring::Binding(id));
     }
     row.status = status;
     let timer = Timer::new(row.until, TimerKind::BindingExpiry(id));

@@ -89,7 +89,7 @@ impl State {
         None
     }
 
-    /// Returns all retained calls, oldest first.
+    /// Returns the calls in memory, oldest first.
     pub fn calls(&self) -> impl Iterator<Item = &Call> {
         self.rails.calls.iter().map(|(_, call)| call)
     }
@@ -152,6 +152,7 @@ pub(crate) fn add_call(
     let (msisdn, account) = owner(state, subject);
     let id: CallId = state.ids.issue(state.now, state.province);
     state.rails.last_serial += 1;
+    state.rails.first_serials.get_or_insert_with(state.now.business_day(), || state.rails.last_serial);
     let earlier_is_open = open_call(state, subject).is_some();
     let mut call = Call {
         id,

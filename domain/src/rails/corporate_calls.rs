@@ -1,6 +1,6 @@
 //! The calls of corporate pay: the mandate that a bank call uses, and the pruning of final calls.
 //!
-//! A province may make 100 000 bill credits a month, and only the calls of payments can be evicted. A bill credit is
+//! A province may make 100 000 bill credits a month, and only the calls of subscribers' transactions can be evicted. A bill credit is
 //! therefore pruned before its decision; its clearing entry stays in the journal.
 
 use crate::base::ids::CallId;

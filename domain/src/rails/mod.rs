@@ -49,6 +49,7 @@ use crate::base::ids::Msisdn;
 use crate::base::ids::PaymentId;
 use crate::base::ids::RailName;
 use crate::base::table::Table;
+use crate::base::time::BusinessDay;
 use crate::base::time::LogTime;
 use serde::Deserialize;
 use serde::Serialize;
@@ -61,6 +62,8 @@ pub(crate) struct RailRows {
     pub(crate) calls: Table<CallId, call::Call, 32>,
     /// Serial number of the most recent call.
     pub(crate) last_serial: u64,
+    /// Serial number of the first call of each day that has had one.
+    pub(crate) first_serials: Table<BusinessDay, u64, 128>,
     /// Final corporate calls, by the time at which pruning next examines them.
     pub(crate) corporate_reviews: Table<(LogTime, CallId), (), 64>,
     pub(crate) bindings: Table<BindingId, funding::Binding, 64>,

@@ -170,13 +170,6 @@ pub(crate) fn on_approval_timer(state: &mut State, timer: Timer, id: ApprovalId)
     }
 }
 
-pub(crate) fn prune_approvals(state: &mut State, rows_max: usize) {
-    let oldest = state.staff.approvals.iter().map(|(key, _)| *key).take(rows_max);
-    for key in oldest.take_while(|(order, _)| state.order(*order).is_none()).collect::<Vec<_>>() {
-        state.staff.approvals.remove(&key);
-    }
-}
-
 pub(crate) fn check_approval_requests(state: &State) -> Result<(), String> {
     state.approval_requests().try_for_each(|row| {
         let has_timer = |due| state.timers.get(&Timer::new(due, TimerKind::ApprovalExpiry(row.id))).is_some();

@@ -155,6 +155,8 @@ pub struct RowCounts {
     pub orders: usize,
     /// Payments in memory.
     pub payments: usize,
+    /// Transactions of all kinds in memory. An order counts once with its payment.
+    pub transactions: usize,
     /// Effects in the outbox.
     pub effects: usize,
     /// Request ids whose stored reply is in memory.
@@ -313,7 +315,7 @@ impl State {
         self.orders.payments.iter().map(|(_, payment)| payment)
     }
 
-    /// Returns all retained outgoing transfers, oldest first.
+    /// Returns all outgoing transfers in memory, oldest first.
     pub fn transfers(&self) -> impl Iterator<Item = &Transfer> {
         self.accounts.transfers.iter().map(|(_, transfer)| transfer)
     }
@@ -449,7 +451,18 @@ impl State {
     /// Returns the row counts of the large tables.
     #[must_use]
     pub fn row_counts(&self) -> RowCounts {
+        let transactions = [
+            self.orders.by_id.len().max(self.orders.payments.len()),
+            self.rails.bank_top_ups.rows.len(),
+            self.rails.recharges.rows.len(),
+            self.rails.sweeps.rows.len(),
+            self.accounts.transfers.len(),
+            self.accounts.incoming.len(),
+            self.accounts.withdrawals.rows.len(),
+            self.lottery.awards.awards.len().max(self.lottery.awards.prizes.len()),
+        ];
         RowCounts {
+            transactions: transactions.into_iter().sum(),
             accounts: self.accounts.by_id.len(),
             orders: self.orders.by_id.len(),
             payments: self.orders.payments.len(),

@@ -162,6 +162,8 @@ pub struct AccountView {
     pub paid_out: Money,
     /// The per-payment and daily limit that applied after the command, in fen; see [`crate::State::limits_of`].
     pub limits: (Money, Money),
+    /// The withdrawal from the account that this log entry has started, if any.
+    pub withdrawal: Option<crate::accounts::withdrawal::WithdrawalSummary>,
 }
 
 /// The reply to one command.

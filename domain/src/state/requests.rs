@@ -165,15 +165,6 @@ impl Requests {
             || stored.nth(ORDER_REPLIES_MAX - 1).is_none()
     }
 
-    /// Removes the replies stored with `order`.
-    pub(crate) fn prune_order(&mut self, order: OrderId) {
-        let keys: Vec<_> =
-            self.by_order.iter_from((order, 0)).map(|(key, _)| *key).take_while(|key| key.0 == order).collect();
-        for key in keys {
-            self.by_order.remove(&key);
-        }
-    }
-
     /// Returns the number of replies in all generations.
     pub(crate) fn len(&self) -> usize {
         self.generations.values().map(|generation| generation.replies.len()).sum()

@@ -1,7 +1,10 @@
 //! Cold rows: memory use stays flat, and evicted rows can be recalled, but only in their latest version.
 
+use mpss_domain::base::encrypted::EncryptedPin;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::{ColdJournal, ColdPolicy, ColdRecord, NotOnDisk, Proof, Recall};
+use mpss_domain::fulfilment::pin_cards::card::{CardLine, NewCard};
+use mpss_domain::products::Application;
 use mpss_domain::{
     AccountId, Command, CommandEnvelope, EffectId, Money, OrderId, Outcome, PaymentId, ProductId, Refusal, Reply,
     Request, Scope, command,
@@ -315,4 +318,54 @@ fn cold_order_is_lost_only_with_its_newest_row() {
         assert_eq!(proofs(DamagedDisk(&fixture.disk, &is_redundant)), Ok(fixture.proofs(&command)));
         assert_eq!(proofs(DamagedDisk(&fixture.disk, &|record| !is_redundant(record))), Err(NotOnDisk::Lost));
     }
+}
+
+#[test]
+fn card_of_an_evicted_order_is_revealed_until_its_pin_is_erased() {
+    let mut fixture = Fixture::new(u64::MAX);
+    let sp = fixture.world.admit();
+    fixture.product = fixture.world.publish_as(sp, Application::CardSale, Scope::Local, Money::fen(2));
+    let expires = fixture.world.at.plus_ms(200 * DAY_MS).business_day();
+    let card = NewCard { number: "88880001".parse().expect("a number"), pin: EncryptedPin::new(vec![1]), expires };
+    let batch = "B1".parse().expect("a batch id");
+    let load = command::LoadCards { product: fixture.product, batch, content: 1, lines: vec![CardLine::Card(card)] };
+    fixture.world.submit(Command::LoadCards(load));
+    let order = fixture.sell(1)[0];
+    let reveal = CommandEnvelope::internal(Command::RevealCards(command::RevealCards { order, buyer: msisdn(44, 0) }));
+    let pins = |fixture: &Fixture| Vec::from_iter(fixture.world.state.cards().map(|card| card.pin.as_bytes().len()));
+
+    fixture.later(DAY_MS);
+    assert!(fixture.world.state.order(order).is_some(), "a refund would return the card to the stock");
+    for days in [10, 100] {
+        assert_eq!(fixture.submit(reveal.clone()).outcome, Outcome::CardsRevealed(order));
+        fixture.later(days * DAY_MS / 10);
+        fixture.later(days * DAY_MS / 10 * 9);
+        assert_eq!((fixture.world.state.order(order), pins(&fixture)), (None, vec![1]));
+    }
+    for _ in 0..12 {
+        fixture.later(DAY_MS);
+    }
+    assert_eq!(fixture.submit(reveal).outcome, Outcome::Refused(Refusal::OrderNotFound));
+    assert_eq!(pins(&fixture), [0], "the number stays, so that it cannot be loaded again");
+    fixture.later(80 * DAY_MS);
+    assert_eq!(pins(&fixture), [0; 0]);
+}
+
+#[test]
+fn order_that_stays_open_past_retention_needs_one_tick_a_day() {
+    let mut fixture = Fixture::new(u64::MAX);
+    let sp = fixture.world.admit();
+    fixture.product = fixture.world.publish_as(sp, Application::Ticketing, Scope::Local, Money::fen(2));
+    let order = fixture.sell(1)[0];
+    fixture.later(130 * DAY_MS);
+    let end = fixture.world.at.plus_ms(10 * DAY_MS);
+    let mut ticks = 0;
+    while let Some(due) = fixture.world.state.next_timer().filter(|due| *due < end) {
+        fixture.later(due.ms_since(fixture.world.at));
+        ticks += 1;
+    }
+    assert!(fixture.world.state.order(order).is_some() && ticks <= 10, "{ticks}");
+    // Its ticket expires after 400 days.
+    fixture.later(261 * DAY_MS);
+    assert_eq!(fixture.world.state.row_counts().transactions, 0);
 }

@@ -2,9 +2,9 @@
 //! produce the same responses and journal in both.
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::cold::{ColdPolicy, ColdRef, Recall};
+use mpss_domain::cold::{ColdPolicy, ColdRef, NaturalKey, Recall};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::{ApplyResult, Batch, Command, CommandEnvelope, LogTime, Outcome, ProvinceId, State};
+use mpss_domain::{ApplyResult, Batch, Command, CommandEnvelope, LogTime, Outcome, ProvinceId, State, TransferId};
 
 use super::cold_disk::Disk;
 
@@ -59,7 +59,7 @@ impl Twins {
         self.compare_rows()
     }
 
-    /// Compares the sales of the day, the newest orders and payments, and all calls, read back from the disk.
+    /// Compares the sales of the day, the newest orders and payments, and all other transactions and calls, read back from the disk.
     fn compare_rows(&self) -> Result<(), String> {
         let (warm, today) = (&self.warm, self.warm.now().business_day());
         if warm.sales_on(today, None) != self.cold.sales_on(today, None) {
@@ -90,6 +90,23 @@ impl Twins {
                 format!("{:?} {calls:?} {days:?}", state.payment(id))
             };
             same(id, rows(warm), rows(&load(id.into())))?;
+        }
+        let transfers = warm.transfers().map(|row| row.id.bits());
+        let top_ups = warm.bank_top_ups().map(|row| row.id.bits()).chain(warm.recharges().map(|row| row.id.bits()));
+        let awards = warm.awards().map(|row| row.id.bits()).chain(warm.prizes().map(|row| row.id.bits()));
+        for bits in transfers.chain(top_ups).chain(awards).chain(warm.withdrawals().map(|row| row.id.bits())) {
+            let rows = |state: &State| {
+                let top_up = (state.bank_top_up(IssuedId::from_bits(bits)), state.recharge(IssuedId::from_bits(bits)));
+                let award = (state.award(IssuedId::from_bits(bits)), state.prize(IssuedId::from_bits(bits)));
+                let transfer = state.transfer(IssuedId::from_bits(bits));
+                format!("{top_up:?} {award:?} {transfer:?} {:?}", state.withdrawal(IssuedId::from_bits(bits)))
+            };
+            let id = TransferId::from_bits(bits);
+            same(id, rows(warm), rows(&load(id.into())))?;
+        }
+        for row in warm.upp_orders() {
+            let cold = load(NaturalKey::UppOrder(row.number).into());
+            same(row.payment, format!("{:?}", warm.upp_view(row.number)), format!("{:?}", cold.upp_view(row.number)))?;
         }
         for call in warm.calls() {
             for name in [call.id.into(), ColdRef::Serial(call.keys.serial)] {

@@ -192,7 +192,7 @@ impl TestNode {
     pub async fn evict_all(&self) {
         self.advance_time(2 * 3_600_000).await;
         self.until("rows are evicted", |state| {
-            (state.row_counts().orders + state.cold_counts().hot_replies == 0).then_some(())
+            (state.row_counts().transactions + state.cold_counts().hot_replies == 0).then_some(())
         })
         .await;
     }

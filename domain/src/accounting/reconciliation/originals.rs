@@ -7,7 +7,7 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::file_fees::effect_of_excess;
 use crate::accounting::reconciliation::their_line::{Finding, FoundDifference};
 use crate::accounting::reconciliation::{Class, Run};
-use crate::base::ids::{AnyId, CallId, IssuedId};
+use crate::base::ids::{AnyId, IssuedId};
 use crate::base::time::BusinessDay;
 use crate::cold::ColdRef;
 use crate::rails::call::{Call, Phase};
@@ -24,9 +24,8 @@ fn serials_of(state: &State, run: &Run, trace: Trace) -> Vec<u64> {
     let Some(day) = days.find(|day| day.start().month_to_second_in_china()[..2] == trace.time[..2]) else {
         return Vec::new();
     };
-    // The calls of top-ups and payouts are never evicted, so the next call in memory is a close upper bound.
-    let next = state.rails.calls.iter_from(CallId::issue(day.next().start(), state.province, 0)).next();
-    let last = next.map_or(state.rails.last_serial, |(_, call)| call.keys.serial);
+    let next_day = state.rails.first_serials.iter_from(day.next()).next();
+    let last = next_day.map_or(state.rails.last_serial, |(_, first)| *first);
     let periods = 0..=last.saturating_sub(trace.number) / TRACE_PERIOD;
     periods.rev().take(CANDIDATES_MAX).map(|period| trace.number + period * TRACE_PERIOD).collect()
 }
@@ -45,7 +44,7 @@ fn debit_of<'a>(state: &'a State, run: &Run, theirs: &Side) -> Option<&'a Call> 
     let mut calls = candidates(state, run, theirs).into_iter().filter_map(|name| match name {
         ColdRef::Id(id) => state.call(id.as_id()?),
         ColdRef::Serial(serial) => state.call_with_serial(serial),
-        ColdRef::Request(_) => None,
+        ColdRef::Natural(_) | ColdRef::Request(_) => None,
     });
     let named = calls.find(|call| {
         Counterparty::of_rail(call.rail) == run.counterparty

@@ -3,11 +3,10 @@
 use crate::accounting::balancing::suspense;
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
-use crate::accounts::withdrawal::{Withdrawal, WithdrawalStatus};
+use crate::accounts::withdrawal::{Withdrawal, WithdrawalStatus, WithdrawalSummary};
 use crate::accounts::{movement, untraced};
-use crate::base::ids::{IssuedId, WithdrawalId};
+use crate::base::ids::WithdrawalId;
 use crate::base::money::Money;
-use crate::base::time::LogTime;
 use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, Phase};
@@ -81,18 +80,15 @@ pub(crate) fn set_status(state: &mut State, id: WithdrawalId, status: Withdrawal
     let row = row.clone();
     state.entry.digest.feed(&row);
     let kind = state.account(row.destination).expect("an account is never removed").kind;
-    notify::notify_owner(state, row.wallet, SmsContent::Withdrawal { amount: row.amount, kind, status });
-}
-
-/// Removes up to `rows_max` withdrawals that were issued before `before` and are paid or returned, with their calls.
-pub(crate) fn prune_withdrawals(state: &mut State, before: LogTime, rows_max: usize) {
-    let old = state.withdrawals().take_while(|row| row.id.issued_at() < before);
-    let ended = old.filter(|row| matches!(row.status, WithdrawalStatus::Paid | WithdrawalStatus::Returned));
-    for id in ended.map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
-        let Some(row) = state.accounts.withdrawals.rows.remove(&id) else { continue };
-        state.accounts.withdrawals.by_customer.remove(&(row.customer, id));
-        for call in row.calls {
-            state.rails.calls.remove(&call);
-        }
+    let customer = state.customer_of(row.wallet).expect("a wallet has an owner");
+    let tables = &mut state.accounts.withdrawals;
+    if tables.newest.get(&row.wallet).is_none_or(|newest| newest.id <= id) {
+        tables.newest.insert(row.wallet, WithdrawalSummary { id, amount: row.amount, kind, status });
     }
+    if status == WithdrawalStatus::Returned {
+        tables.counted.remove(&(customer, id));
+        let newest = tables.returned.get_or_insert_with(row.destination, || id);
+        *newest = id.max(*newest);
+    }
+    notify::notify_owner(state, row.wallet, SmsContent::Withdrawal { amount: row.amount, kind, status });
 }

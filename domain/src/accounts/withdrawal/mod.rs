@@ -24,6 +24,8 @@ pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::AccountKind;
+use crate::base::ids::IssuedId;
 use crate::base::ids::{AccountId, CallId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
@@ -63,8 +65,6 @@ named_enum! {
 pub struct Withdrawal {
     /// Withdrawal id; issued by the home province.
     pub id: WithdrawalId,
-    /// The subscriber, who keeps this code when the number changes.
-    pub customer: CustomerCode,
     /// The subscriber's number at the provider.
     pub msisdn: Msisdn,
     /// The wallet.
@@ -73,10 +73,6 @@ pub struct Withdrawal {
     pub destination: AccountId,
     /// Amount in fen.
     pub amount: Money,
-    /// The evidence that the owner wants it.
-    pub proof: WithdrawalProof,
-    /// The part of the amount that counts against the limit of that proof, in fen.
-    pub counted: Money,
     /// The parts of the amount that a return restores.
     pub(crate) shares: Shares,
     /// Current status.
@@ -94,18 +90,51 @@ pub(crate) struct Shares {
     pub(super) untraced: Money,
 }
 
-/// Tables of withdrawals.
+/// A withdrawal as an account's response shows it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WithdrawalSummary {
+    /// Withdrawal id.
+    pub id: WithdrawalId,
+    /// Amount in fen.
+    pub amount: Money,
+    /// The kind of the account to credit.
+    pub kind: AccountKind,
+    /// Its status.
+    pub status: WithdrawalStatus,
+}
+
+/// The part of a withdrawal that counts against the limit of its proof.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct CountedPart {
+    wallet: AccountId,
+    proof: WithdrawalProof,
+    /// Amount in fen.
+    amount: Money,
+}
+
+/// Tables of withdrawals. Only `rows` is evicted; the others have what the rules and responses of an account need.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct Withdrawals {
     pub(crate) rows: Table<WithdrawalId, Withdrawal, 32>,
-    by_customer: Table<(CustomerCode, WithdrawalId), (), 64>,
+    /// The parts that may still count against a customer's limits. The customer's next one removes the expired ones.
+    counted: Table<(CustomerCode, WithdrawalId), CountedPart, 64>,
+    /// The newest withdrawal of each wallet.
+    newest: Table<AccountId, WithdrawalSummary, 64>,
+    /// The newest withdrawal that each destination has returned.
+    returned: Table<AccountId, WithdrawalId, 64>,
 }
 
 impl Withdrawals {
-    /// Moves a withdrawal from the customer code `old` to `new`.
-    pub(crate) fn reassign(&mut self, id: WithdrawalId, old: CustomerCode, new: CustomerCode) {
-        self.rows.get_mut(&id).expect("the caller has found the withdrawal").customer = new;
-        self.by_customer.remove(&(old, id));
-        self.by_customer.insert((new, id), ());
+    fn counted_of(&self, customer: CustomerCode) -> impl Iterator<Item = (WithdrawalId, CountedPart)> {
+        let rows = self.counted.iter_from((customer, WithdrawalId::from_bits(0)));
+        rows.take_while(move |((owner, _), _)| *owner == customer).map(|((_, id), part)| (*id, *part))
+    }
+
+    /// Moves the counted parts of the wallets that `is_moved` selects from the customer code `old` to `new`.
+    pub(crate) fn reassign(&mut self, old: CustomerCode, new: CustomerCode, is_moved: impl Fn(AccountId) -> bool) {
+        for (id, part) in self.counted_of(old).filter(|(_, part)| is_moved(part.wallet)).collect::<Vec<_>>() {
+            self.counted.remove(&(old, id));
+            self.counted.insert((new, id), part);
+        }
     }
 }

@@ -5,6 +5,7 @@ use crate::accounting::events as accounting;
 use crate::accounting::settlement::instruct::{SetPayoutAccount, set_payout_account};
 use crate::accounting::settlement::{PayoutAccount, SettlementKind, settle};
 use crate::accounts::movement::{self, Movement, OpenOrders, Step};
+use crate::accounts::withdrawal::CountedPart;
 use crate::accounts::withdrawal::{LIMIT_PERIOD_MS, Withdrawal, WithdrawalProof, WithdrawalStatus, credit};
 use crate::accounts::{Account, AccountKind, untraced};
 use crate::base::ids::{AccountId, IssuedId, Msisdn, WithdrawalId};
@@ -96,13 +97,27 @@ fn check_limit(state: &State, wallet: &Account, amount: Money, proof: Withdrawal
         ),
         WithdrawalProof::Checker => return Ok(Money::ZERO),
     };
-    let recent = state.withdrawals_of(wallet.id).into_iter().filter(|row| {
-        row.proof == proof
-            && row.status != WithdrawalStatus::Returned
-            && state.now < row.id.issued_at().plus_ms(LIMIT_PERIOD_MS)
-    });
-    let used: Money = recent.map(|row| row.counted).sum();
+    let parts = state.customer_of(wallet.id).into_iter().flat_map(|code| state.accounts.withdrawals.counted_of(code));
+    let recent = parts.filter(|(id, part)| part.proof == proof && is_in_limit_period(state, *id));
+    let used: Money = recent.map(|(_, part)| part.amount).sum();
     if counted.is_positive() && used + counted > limit { Err(refusal) } else { Ok(counted) }
+}
+
+fn is_in_limit_period(state: &State, id: WithdrawalId) -> bool {
+    state.now < id.issued_at().plus_ms(LIMIT_PERIOD_MS)
+}
+
+/// Counts a part of a withdrawal against its customer's limit.
+fn count(state: &mut State, id: WithdrawalId, part: CountedPart) {
+    let customer = state.customer_of(part.wallet).expect("a wallet has an owner");
+    let earlier = state.accounts.withdrawals.counted_of(customer).map(|(id, _)| id);
+    for expired in earlier.take_while(|id| !is_in_limit_period(state, *id)).collect::<Vec<_>>() {
+        state.accounts.withdrawals.counted.remove(&(customer, expired));
+    }
+    if part.amount.is_positive() {
+        state.entry.digest.feed(&part);
+        state.accounts.withdrawals.counted.insert((customer, id), part);
+    }
 }
 
 impl Payout {
@@ -162,27 +177,23 @@ impl Payout {
 
     fn start_credit(&self, state: &mut State, destination: AccountId) {
         let &Self { permit, wallet, amount, proof, counted, .. } = self;
-        let customer = state.customer_of(wallet).expect("a wallet has an owner");
         let msisdn = state.account(destination).expect("an account is never removed").msisdn;
         let rail = state.link(destination).expect("an external account has a funding source").source.rail();
         let id: WithdrawalId = state.ids.issue(state.now, state.province);
         let status = WithdrawalStatus::Paying;
         let row = Withdrawal {
             id,
-            customer,
             msisdn,
             wallet,
             destination,
             amount,
-            proof,
-            counted,
             shares: untraced::take_shares(state, wallet, amount),
             status,
             index: state.index,
             calls: Vec::new(),
         };
         state.accounts.withdrawals.rows.insert(id, row);
-        state.accounts.withdrawals.by_customer.insert((customer, id), ());
+        count(state, id, CountedPart { wallet, proof, amount: counted });
         self.debit(state, LedgerAccount::RailReturning(rail), None);
         let call = calls::add_call(state, permit, rail, CallStep::Credit, Subject::Withdrawal(id), amount, None);
         accounting::withdrawal_started(state, id, self.msisdn, call);

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use crate::accounts::{AccountKind, AccountStatus, Subscriber, Tier, movement};
-use crate::base::ids::{AccountId, CustomerCode, Msisdn, WithdrawalId};
+use crate::base::ids::{AccountId, CustomerCode, Msisdn};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::compliance::blocklist;
@@ -129,16 +129,14 @@ pub(crate) fn issue_code(state: &mut State) -> CustomerCode {
 
 /// Gives a subscriber another customer code. The withdrawals follow, because their limit is summed by that code.
 pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
-    let any_account = state.subscriber(msisdn).and_then(|row| row.accounts.into_iter().flatten().next());
-    let withdrawals = any_account.into_iter().flat_map(|account| state.withdrawals_of(account));
-    let own = withdrawals.filter(|row| state.account(row.wallet).is_some_and(|wallet| wallet.msisdn == msisdn));
-    let own: Vec<WithdrawalId> = own.map(|row| row.id).collect();
     let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
     let old = std::mem::replace(&mut subscriber.customer_code, code);
     blocklist::hooks::follow_code(state, old, code);
-    for id in own {
-        state.accounts.withdrawals.reassign(id, old, code);
-    }
+    let accounts = &state.accounts.by_id;
+    state
+        .accounts
+        .withdrawals
+        .reassign(old, code, |wallet| accounts.get(&wallet).is_some_and(|row| row.msisdn == msisdn));
 }
 
 /// Sets and records one subscriber's tier, and retries the prizes and the sweep that awaited a higher one.

@@ -22,8 +22,7 @@ pub(crate) fn check_bills(state: &State) -> Result<(), String> {
         }
     }
     for ((_, number), order) in bills.held.iter() {
-        let cold = || state.cold.paid_bills.get(order).map(|(_, number)| *number);
-        if bills.of_order.get(order).map(|bill| bill.number).or_else(cold) != Some(*number) {
+        if bills.of_order.get(order).map(|bill| bill.number) != Some(*number) {
             return Err(format!("bill {number} is held by {order}, which does not pay it"));
         }
     }

@@ -75,11 +75,6 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
     state.entry.digest.feed(&(id, used));
 }
 
-/// Removes the bill marker of a pruned payment.
-pub(crate) fn prune_bill_payment(state: &mut State, payment: PaymentId) {
-    state.bills.allowances.payments.remove(&payment);
-}
-
 /// Counts a debit towards the bill limits, if it is for a bill.
 pub(crate) fn count_if_bill(state: &mut State, debit: &Debit) {
     if let Some(bill) = debit.payer.bill {

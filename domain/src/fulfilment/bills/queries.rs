@@ -20,11 +20,10 @@ impl State {
     /// Returns the status of the order that is paying or has paid an SP's bill.
     #[must_use]
     pub fn bill_status(&self, sp: SpId, number: BillNumber) -> Option<OrderStatus> {
-        // An evicted order that still holds the bill has paid it.
-        Some(self.order(self.bill_payer(sp, number)?).map_or(OrderStatus::Delivered, |order| order.status))
+        Some(self.order(self.bill_payer(sp, number)?)?.status)
     }
 
-    /// Returns the order that is paying or has paid an SP's bill.
+    /// Returns the order that is paying or has paid an SP's bill, unless it was evicted ([`crate::cold::NaturalKey`]).
     #[must_use]
     pub fn bill_payer(&self, sp: SpId, number: BillNumber) -> Option<OrderId> {
         self.bills.held.get(&(sp, number)).copied()
@@ -83,11 +82,4 @@ fn release_bill(state: &mut State, order: &Order, bill: Bill) {
 pub(crate) fn check_bill_to_refund(state: &State, order: &Order, amount: Money) -> Result<(), Refusal> {
     let whole = amount == order.amount || state.bill_of(order.id).is_none();
     if whole { Ok(()) } else { Err(Refusal::WholeUnitsOnly) }
-}
-
-/// Removes the bill of a pruned order. After that, only the SP knows whether the bill is paid.
-pub(crate) fn prune_bill(state: &mut State, order: &Order) {
-    if let Some(bill) = state.bills.of_order.remove(&order.id) {
-        release_bill(state, order, bill);
-    }
 }

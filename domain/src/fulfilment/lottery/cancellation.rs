@@ -16,8 +16,10 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::cold::keys;
+use crate::cold::status::Status;
+use crate::cold::{NaturalKey, natural_keys};
 use crate::controls::Permit;
-use crate::fulfilment::lottery::{CancellationRetry, DrawCancellation, DrawRecord};
+use crate::fulfilment::lottery::{CancellationRetry, DrawCancellation};
 use crate::orders::held_refund;
 use crate::orders::{OrderStatus, ReversalReason, refund, reversal};
 use crate::staff::Permission;
@@ -64,12 +66,7 @@ impl StaffCommand for CancelDraw {
 pub(crate) fn cancel_draw(state: &mut State, CancelDraw { product, draw }: &CancelDraw) -> Result<Outcome, Refusal> {
     let (product, draw) = (*product, *draw);
     state.product(product).ok_or(Refusal::ProductNotFound)?;
-    let row = state.draw_record(product, draw).cloned().or_else(|| {
-        // The draw was opened before draw records were introduced.
-        let known = state.draw_of_product(product).filter(|known| known.id == draw)?;
-        Some(DrawRecord { opened_at: LogTime(0), closes_at: known.closes_at, stakes: Money::ZERO, cancelled: None })
-    });
-    let mut row = row.ok_or(Refusal::DrawUnknown)?;
+    let mut row = state.draw_record(product, draw).cloned().ok_or(Refusal::DrawUnknown)?;
     if row.cancelled.is_some() {
         return Ok(Outcome::Product(product));
     }
@@ -103,15 +100,12 @@ pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
     let cancelled = state.draw_record(product, draw).and_then(|row| row.cancelled.as_ref());
     let running = cancelled.and_then(|cancelled| Some((cancelled.next?, cancelled.at, cancelled.retry)));
     let (from, cancelled_at, mut retry) = running.expect("a running cancellation has a next order");
-    let mut bets = state.lottery.draws.of_order.iter_from(from);
-    let batch: Vec<(OrderId, DrawId)> =
-        bets.by_ref().take(BETS_PER_FIRING).map(|(order, bet)| (*order, bet.id)).collect();
-    let mut next = bets.next().map(|(order, _)| *order);
-    drop(bets);
+    let mut batch: Vec<OrderId> = bets_from(state, (product, draw), from).take(BETS_PER_FIRING + 1).collect();
+    let mut next = if batch.len() > BETS_PER_FIRING { batch.pop() } else { None };
 
     let mut again = state.now;
-    for (order, bet) in batch {
-        if bet == draw && keys::is_cold(state, order.bits()) {
+    for order in batch {
+        if keys::is_cold(state, order.bits()) {
             if retry.stalls >= STALLS_MAX {
                 retry.first_skipped.get_or_insert(order);
                 continue;
@@ -120,7 +114,8 @@ pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
             (next, again) = (Some(order), state.now.plus_ms(1));
             break;
         }
-        if bet == draw && state.retained_order(order).is_some_and(|order| order.product.id == product) {
+        let is_on_draw = state.draw_of(order).is_some_and(|bet| bet.id == draw);
+        if is_on_draw && state.retained_order(order).is_some_and(|order| order.product.id == product) {
             return_stake(state, order);
         }
     }
@@ -141,13 +136,17 @@ pub(crate) fn return_bets(state: &mut State, timer: Timer, id: ReversalId) {
     }
 }
 
+/// Returns the bets on a draw from `from` on and, rarely, orders that are not.
+fn bets_from(state: &State, (product, draw): (ProductId, DrawId), from: OrderId) -> impl Iterator<Item = OrderId> {
+    natural_keys::keys(state, NaturalKey::Draw(product, draw), from.bits()).map(OrderId::from_bits)
+}
+
 /// Returns the bets that running cancellations will process next.
 pub(crate) fn next_bets(state: &State) -> Vec<OrderId> {
     let of_draw = |(_, &(product, draw)): (_, &(ProductId, DrawId))| {
         let from =
             state.draw_record(product, draw)?.cancelled.as_ref().filter(|cancelled| !cancelled.retry.is_paused)?.next?;
-        let bets = state.lottery.draws.of_order.iter_from(from).take(4 * BETS_PER_FIRING);
-        Some(bets.filter(move |(_, bet)| bet.id == draw).map(|(order, _)| *order))
+        Some(bets_from(state, (product, draw), from).take(4 * BETS_PER_FIRING))
     };
     state.lottery.draw_records.cancelling.iter().filter_map(of_draw).flatten().collect()
 }
@@ -159,14 +158,14 @@ fn return_stake(state: &mut State, id: OrderId) {
             reversal::begin_reversal(state, id, ReversalReason::DrawCancelled);
         }
         // A free bet has nothing to refund, but must not stay eligible for an award.
-        OrderStatus::Delivered if order.amount == Money::ZERO && state.award_of(id).is_none() => {
+        OrderStatus::Delivered if order.amount == Money::ZERO && !state.is_awarded(id) => {
             reversal::begin_reversal(state, id, ReversalReason::DrawCancelled);
         }
         OrderStatus::Delivered | OrderStatus::PartlyRefunded => {
             let sp = order.sp;
             let left = order.refundable();
             held_refund::grant_all(state, sp, id);
-            if left.is_positive() && state.award_of(id).is_none() {
+            if left.is_positive() && !state.is_awarded(id) {
                 refund::begin_refund(state, Permit::GRANTED_REFUND, id, left);
                 withhold(state, sp);
             }
@@ -175,16 +174,17 @@ fn return_stake(state: &mut State, id: OrderId) {
     }
 }
 
-/// Removes up to `rows_max` draws that closed before `before` and have no cancellation running.
-pub(crate) fn prune_draws(state: &mut State, before: LogTime, rows_max: usize) {
-    let prunable = |(_, row): &(&(ProductId, DrawId), &DrawRecord)| {
-        row.closes_at < before && row.cancelled.as_ref().is_none_or(|cancelled| cancelled.next.is_none())
-    };
-    let old: Vec<_> =
-        state.lottery.draw_records.rows.iter().filter(prunable).map(|(key, _)| *key).take(rows_max).collect();
-    for key in old {
-        state.lottery.draw_records.rows.remove(&key);
+/// Removes a draw that closed before `before` and has no cancellation running. Returns the status of its row afterwards.
+pub(crate) fn prune_draw(state: &mut State, key: (ProductId, DrawId), before: LogTime) -> Status {
+    let Some(row) = state.lottery.draw_records.rows.get(&key) else { return Status::Absent };
+    if row.closes_at >= before {
+        return Status::Finished(row.closes_at);
     }
+    if row.cancelled.as_ref().is_some_and(|cancelled| cancelled.next.is_some()) {
+        return Status::InUse;
+    }
+    state.lottery.draw_records.rows.remove(&key);
+    Status::Absent
 }
 
 /// Checks the index of running cancellations, for [`State::check_all`].

@@ -12,9 +12,11 @@
 //! The SP sets each draw's closing time, and a bet belongs to the draw that was open when it was ordered. A lottery
 //! without draws sells bets at any time; each award then closes all bets ordered up to that moment.
 
+use crate::base::ids::IssuedId;
 use crate::base::ids::{DrawId, OrderId, ProductId};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::cold::{NaturalKey, natural_keys};
 use crate::fulfilment::lottery::{Draw, DrawRecord};
 use crate::orders::Order;
 use crate::products::{Application, Terms};
@@ -23,6 +25,7 @@ use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::state::retention::Expiring;
 use crate::state::timer::{Timer, TimerKind};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -99,10 +102,10 @@ pub(crate) fn set_draw(state: &mut State, &SetDraw { product, draw }: &SetDraw) 
 
 /// Creates or updates a draw's record.
 fn note_draw(state: &mut State, product: ProductId, draw: Draw) {
-    // A draw that predates draw records has no known opening time, so its bets may be of any age.
-    let is_older = state.draw_of_product(product).is_some_and(|open| open.id == draw.id);
-    let opened_at = if is_older { LogTime(0) } else { state.now };
-    let opened_at = state.draw_record(product, draw.id).map_or(opened_at, |known| known.opened_at);
+    if state.draw_record(product, draw.id).is_none() {
+        state.retention.schedule(draw.closes_at, Expiring::Draw(product, draw.id));
+    }
+    let opened_at = state.draw_record(product, draw.id).map_or(state.now, |known| known.opened_at);
     let stakes = state.draw_record(product, draw.id).map(|known| known.stakes).unwrap_or_default();
     let row = DrawRecord { opened_at, stakes, closes_at: draw.closes_at, cancelled: None };
     state.entry.digest.feed(&row);
@@ -120,7 +123,7 @@ pub(crate) fn check_not_at_stake(state: &State, order: OrderId, now: LogTime) ->
 
 /// Returns `true` if an unawarded bet without a draw was ordered no later than the product's last award.
 fn is_drawn(state: &State, order: OrderId) -> bool {
-    let Some(order) = state.order(order).filter(|_| state.award_of(order).is_none()) else { return false };
+    let Some(order) = state.order(order).filter(|_| !state.is_awarded(order)) else { return false };
     let ordered_at = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
     state.lottery.awarded.get(&order.product.id).is_some_and(|awarded| ordered_at <= *awarded)
 }
@@ -176,6 +179,7 @@ pub(crate) fn open_draw(state: &State, product: ProductId, terms: &Terms) -> Res
 pub(crate) fn bet_on(state: &mut State, order: &Order, draw: Draw) {
     state.entry.digest.feed(&(order.id, &draw));
     state.lottery.draws.of_order.insert(order.id, draw);
+    natural_keys::insert(state, NaturalKey::Draw(order.product.id, draw.id), order.id.bits());
     if let Some(row) = state.lottery.draw_records.rows.get_mut(&(order.product.id, draw.id)) {
         row.stakes += order.amount;
     }
@@ -184,9 +188,6 @@ pub(crate) fn bet_on(state: &mut State, order: &Order, draw: Draw) {
 /// Checks that bets were ordered and are due before their draw closes, for [`State::check_all`].
 pub(crate) fn check_draws(state: &State) -> Result<(), String> {
     for (id, draw) in state.lottery.draws.of_order.iter() {
-        if state.order(*id).is_none() && state.may_be_cold((*id).into()) {
-            continue;
-        }
         let order = state.order(*id).ok_or_else(|| format!("{id} is a bet but was pruned"))?;
         let ordered_at = order.timeline.first().map_or(LogTime(0), |entry| entry.at);
         if ordered_at >= draw.closes_at {

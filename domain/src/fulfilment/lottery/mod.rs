@@ -81,6 +81,6 @@ pub struct DrawRecords {
 pub struct Draws {
     /// The most recent draw of each product.
     pub(crate) of_product: Table<ProductId, Draw, 64>,
-    /// The draw of each retained bet.
+    /// The draw of each bet in memory.
     pub(crate) of_order: Table<OrderId, Draw, 32>,
 }

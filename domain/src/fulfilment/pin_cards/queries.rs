@@ -13,12 +13,11 @@ impl State {
     }
 
     /// Returns an order's cards in display order, or `None` if the order was not sold from the vault or was declined or
-    /// reversed.
+    /// reversed, or if its cards have been pruned.
     #[must_use]
     pub fn cards_of(&self, order: OrderId) -> Option<Vec<&PinCard>> {
         let vault = &self.pin_cards;
-        let card = |serial| vault.cards.get(serial).expect("a card is retained as long as its order");
-        vault.assigned.get(&order).map(|cards| cards.iter().map(card).collect())
+        vault.assigned.get(&order)?.iter().map(|serial| vault.cards.get(serial)).collect()
     }
 
     /// Returns all retained cards, in loading order.

@@ -1,6 +1,9 @@
 //! Reservation and expiry of cards. Cards are reserved when their order is accepted, sold when it is delivered, and
 //! returned to stock when it is declined, reversed or refunded.
 
+use crate::base::ids::IssuedId;
+use crate::cold::keys;
+use crate::state::retention::FORWARDING_MS;
 use mpss_mutants::{Mutant, is_planted};
 
 use crate::base::ids::{OrderId, ProductId};
@@ -154,16 +157,18 @@ fn move_card(state: &mut State, serial: CardSerial, to: CardState) {
 /// Handles a card's timer: its expiry, or the end of its retention period.
 pub(crate) fn on_card_timer(state: &mut State, timer: Timer, serial: CardSerial) {
     state.timers.remove(&timer);
-    match state.pin_cards.cards.get(&serial).expect("a card with a timer is retained").state {
+    let Some(card) = state.pin_cards.cards.get(&serial) else { return };
+    match card.state {
         CardState::InStock => {
             move_card(state, serial, CardState::Expired);
             schedule_card_pruning(state, serial);
         }
         CardState::Expired => remove_card(state, serial),
         CardState::Reserved(order) | CardState::Sold(order) | CardState::Revealed(order) => {
-            // The card of a retained order is pruned with that order.
-            if state.order(order).is_none() {
-                remove_card(state, serial);
+            if keys::is_cold(state, order.bits()) {
+                await_end_of_retention(state, order, serial);
+            } else if state.order(order).is_none() {
+                release_card(state, serial);
             }
         }
     }
@@ -185,16 +190,44 @@ pub(crate) fn has_cards_to_reveal(state: &State, order: OrderId) -> bool {
         .is_some_and(|cards| cards.iter().any(|card| matches!(card.state, CardState::Sold(_)) && card.expires >= today))
 }
 
-/// Releases the cards of a pruned order. A card's number is retained, without the PIN, until it expires, so that it
-/// cannot be loaded and sold again.
-pub(crate) fn prune_cards_of(state: &mut State, order: OrderId) {
-    for serial in state.pin_cards.assigned.remove(&order).unwrap_or_default() {
-        let card = state.pin_cards.cards.get_mut(&serial).expect("a card is retained as long as its order");
-        if state.timers.get(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial))).is_some() {
-            card.pin.wipe();
-        } else {
-            remove_card(state, serial);
-        }
+/// Returns `true` if the order has a card that a refund would return to the stock.
+pub(crate) fn has_unrevealed_cards(state: &State, order: OrderId) -> bool {
+    state.cards_of(order).is_some_and(|cards| cards.iter().any(|card| !matches!(card.state, CardState::Revealed(_))))
+}
+
+/// Sets the timers of the cards of an order that is about to be evicted. The cards stay in the vault, where their PINs
+/// can be encrypted again and erased.
+pub(crate) fn on_order_evicted(state: &mut State, order: OrderId) {
+    for serial in state.pin_cards.assigned.get(&order).cloned().unwrap_or_default() {
+        let card = state.pin_cards.cards.get(&serial).expect("a card is retained as long as its order");
+        state.timers.remove(&Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial)));
+        await_end_of_retention(state, order, serial);
+    }
+}
+
+/// Sets a card's timer to the first day on which its evicted order may be beyond recall.
+fn await_end_of_retention(state: &mut State, order: OrderId, serial: CardSerial) {
+    let end = order.issued_at().plus_ms(state.policy.retention_ms).plus_ms(FORWARDING_MS).max(state.now);
+    state.timers.insert(Timer::new(end.business_day().next().start(), TimerKind::CardExpiry(serial)), ());
+}
+
+/// Releases the cards of an order that is about to be pruned from memory.
+pub(crate) fn on_order_pruned(state: &mut State, order: OrderId) {
+    for serial in state.pin_cards.assigned.get(&order).cloned().unwrap_or_default() {
+        release_card(state, serial);
+    }
+}
+
+/// Releases the card of a pruned order. Its number is retained, without the PIN, until it expires, so that it cannot
+/// be loaded and sold again.
+fn release_card(state: &mut State, serial: CardSerial) {
+    let card = state.pin_cards.cards.get_mut(&serial).expect("a card is retained as long as its order");
+    let expiry = Timer::new(card.expires.next().start(), TimerKind::CardExpiry(serial));
+    if expiry.due > state.now {
+        card.pin.wipe();
+        state.timers.insert(expiry, ());
+    } else {
+        remove_card(state, serial);
     }
 }
 

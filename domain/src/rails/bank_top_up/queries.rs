@@ -12,7 +12,7 @@ impl State {
         self.rails.bank_top_ups.rows.get(&id)
     }
 
-    /// Returns all retained top-ups by bank card, oldest first.
+    /// Returns the top-ups by bank card in memory, oldest first.
     pub fn bank_top_ups(&self) -> impl Iterator<Item = &BankTopUp> {
         self.rails.bank_top_ups.rows.iter().map(|(_, row)| row)
     }

@@ -9,7 +9,6 @@ use crate::accounts::{AccountKind, AccountSelector, AccountStatus, password_chec
 use crate::base::ids::{AccountId, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::base::time::LogTime;
 use crate::compliance::blocklist;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
@@ -211,28 +210,6 @@ fn change_bank_top_up<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mu
     let result = change(row);
     state.entry.digest.feed(row);
     result
-}
-
-/// Returns the log time at which [`prune_bank_top_ups`] next has work, given a retention of `retention_ms`.
-pub(crate) fn prune_bank_top_ups_due(state: &State, retention_ms: u64) -> Option<LogTime> {
-    use crate::base::ids::IssuedId;
-    state.rails.bank_top_ups.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms))
-}
-
-/// Removes up to `rows_max` top-ups that became final before `before`, with their calls.
-pub(crate) fn prune_bank_top_ups(state: &mut State, before: LogTime, rows_max: usize) {
-    use crate::base::ids::IssuedId;
-    let prunable = |row: &&BankTopUp| {
-        let open = row.calls.iter().any(|call| state.call(*call).is_some_and(|call| !call.phase.is_final()));
-        row.final_at.is_some_and(|(at, _)| at < before) && !open
-    };
-    let old = state.bank_top_ups().take_while(|row| row.id.issued_at() < before);
-    for id in old.filter(prunable).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
-        let Some(row) = state.rails.bank_top_ups.rows.remove(&id) else { continue };
-        for call in row.calls {
-            state.rails.calls.remove(&call);
-        }
-    }
 }
 
 fn mutant_credit(state: &mut State, id: TopUpId, rail: crate::base::ids::RailName) {

@@ -12,7 +12,7 @@ use crate::state::State;
 /// Checks top-ups by recharge card for [`State::check_all`]. Counts open top-ups in `open`, by account.
 pub(crate) fn check_recharges(state: &State, open: &mut BTreeMap<AccountId, u32>) -> Result<(), String> {
     let rows = &state.rails.recharges;
-    let mut clearing = i128::from(rows.pruned.as_fen());
+    let mut clearing = i128::from(rows.absent.as_fen());
     let (mut listed, mut with_card) = (0, 0);
     for row in state.recharges() {
         let (id, status) = (row.id, row.status);

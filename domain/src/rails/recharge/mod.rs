@@ -130,6 +130,6 @@ pub struct Recharges {
     pub(crate) open: Table<(AccountId, TopUpId), (), 64>,
     /// Number of wrong PINs, by business day, subscriber and [`Recharge::by_owner`].
     pub(crate) failures: Table<(BusinessDay, Msisdn, bool), u8, 64>,
-    /// Total value of redeemed cards whose rows were pruned, in fen.
-    pub(crate) pruned: Money,
+    /// Total value of redeemed cards whose rows are not in memory, in fen.
+    pub(crate) absent: Money,
 }

@@ -12,7 +12,7 @@ impl State {
         self.rails.recharges.rows.get(&id)
     }
 
-    /// Returns all retained top-ups by recharge card, oldest first.
+    /// Returns the top-ups by recharge card in memory, oldest first.
     pub fn recharges(&self) -> impl Iterator<Item = &Recharge> {
         self.rails.recharges.rows.iter().map(|(_, row)| row)
     }

@@ -297,36 +297,13 @@ fn change_recharge<R>(state: &mut State, id: TopUpId, change: impl FnOnce(&mut R
     result
 }
 
-/// Returns the log time at which [`prune_recharges`] next has work, given a retention of `retention_ms`.
-pub(crate) fn prune_recharges_due(state: &State, retention_ms: u64) -> Option<LogTime> {
-    use crate::base::ids::IssuedId;
-    let row = state.rails.recharges.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms));
-    let day = state.rails.recharges.failures.first().map(|((day, ..), _)| day.next().start());
-    [row, day].into_iter().flatten().min()
+/// Returns the log time at which [`prune_failures`] next has work.
+pub(crate) fn prune_failures_due(state: &State) -> Option<LogTime> {
+    state.rails.recharges.failures.first().map(|((day, ..), _)| day.next().start())
 }
 
-/// Removes top-ups that became final before `before`, and wrong-PIN counts of past days; up to `rows_max` of each.
-pub(crate) fn prune_recharges(state: &mut State, before: LogTime, rows_max: usize) {
-    use crate::base::ids::IssuedId;
-    let prunable = |row: &&Recharge| {
-        let open = row.calls.iter().any(|call| state.call(*call).is_some_and(|call| !call.phase.is_final()));
-        row.final_at.is_some_and(|(at, _)| at < before) && !open
-    };
-    let old = state.recharges().take_while(|row| row.id.issued_at() < before);
-    for id in old.filter(prunable).map(|row| row.id).take(rows_max).collect::<Vec<_>>() {
-        let by_clearing = used_at_platform(state, id);
-        let rows = &mut state.rails.recharges;
-        let Some(row) = rows.rows.remove(&id) else { continue };
-        if by_clearing {
-            rows.pruned += row.amount;
-        }
-        if rows.cards.get(&row.card) == Some(&id) {
-            rows.cards.remove(&row.card);
-        }
-        for call in row.calls {
-            state.rails.calls.remove(&call);
-        }
-    }
+/// Removes up to `rows_max` wrong-PIN counts of past days.
+pub(crate) fn prune_failures(state: &mut State, rows_max: usize) {
     let today = state.now.business_day();
     let old = state.rails.recharges.failures.iter().map(|(key, _)| *key).take_while(|(day, ..)| *day < today);
     for key in old.take(rows_max).collect::<Vec<_>>() {

@@ -19,7 +19,7 @@ pub(crate) fn owed_for(payment: &Payment) -> Money {
 /// Checks UPP orders for [`State::check_all`].
 pub(crate) fn check_upp(state: &State) -> Result<(), String> {
     let upp = &state.rails.upp;
-    let mut owed = i128::from(upp.pruned.as_fen());
+    let mut owed = i128::from(upp.absent.as_fen());
     for (number, row) in upp.rows.iter() {
         let id = row.payment;
         let payment = state.payment(id).ok_or_else(|| format!("UPP order {number} has lost its payment {id}"))?;

@@ -52,7 +52,7 @@ pub(crate) fn pay_upp(state: &mut State, command: &PayUpp) -> Result<Outcome, Re
 
     // All checks have passed; nothing below may fail.
     state.entry.notes.upp = Some(command.number);
-    let (payment, order) = (state.ids.issue(state.now, state.province), state.ids.issue(state.now, state.province));
+    let (order, payment) = state.ids.issue_pair(state.now, state.province);
     match payer {
         Ok(payer) => debit::debit(
             state,
@@ -298,8 +298,7 @@ fn upp_outcome(state: &State, number: UppNumber) -> Outcome {
 
 /// Records an unknown order as reversed.
 fn insert_reversed_order(state: &mut State, number: UppNumber, msisdn: Msisdn, reversal: UppNumber) {
-    let (payment, reversal_id) =
-        (state.ids.issue(state.now, state.province), state.ids.issue(state.now, state.province));
+    let (reversal_id, payment) = state.ids.issue_pair(state.now, state.province);
     let (reversed, epoch) = (
         progress::payment_decided(state, payment, state.province, PaymentStatus::Reversed),
         state.number_plan.active.epoch,
@@ -316,7 +315,8 @@ fn insert_upp_order(state: &mut State, row: UppOrder) {
 
 fn mutant_forget_reversal(state: &mut State, command: &PayUpp) {
     if let Some(known) = state.upp_order(command.number).filter(|known| known.request.is_none()) {
-        let payment = upp_payment(state, known).clone();
-        upp::queries::prune_upp(state, &payment);
+        let payment = known.payment;
+        state.rails.upp.numbers.remove(&payment);
+        state.rails.upp.rows.remove(&command.number);
     }
 }

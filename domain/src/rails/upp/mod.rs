@@ -168,6 +168,6 @@ pub struct UppOrders {
     pub(crate) rows: Table<UppNumber, UppOrder, 32>,
     /// The UPP's order number of each payment.
     pub(crate) numbers: Table<PaymentId, UppNumber, 64>,
-    /// Amount owed to the UPP for pruned orders, in fen.
-    pub(crate) pruned: Money,
+    /// Amount owed to the UPP for the orders that are not in memory, in fen.
+    pub(crate) absent: Money,
 }

@@ -1,8 +1,7 @@
 //! Queries for UPP orders.
 
 use crate::base::ids::{PaymentId, UppNumber};
-use crate::orders::payment::Payment;
-use crate::rails::upp::{UppOrder, UppView, check as rows};
+use crate::rails::upp::{UppOrder, UppView};
 use crate::state::State;
 
 impl State {
@@ -12,7 +11,7 @@ impl State {
         self.rails.upp.rows.get(&number)
     }
 
-    /// Returns all retained UPP orders, by number.
+    /// Returns the UPP orders in memory, by number.
     pub fn upp_orders(&self) -> impl Iterator<Item = &UppOrder> {
         self.rails.upp.rows.iter().map(|(_, row)| row)
     }
@@ -39,13 +38,4 @@ impl State {
 /// Returns `true` if the payment belongs to a UPP order, and therefore has no local order.
 pub(crate) fn is_for_upp(state: &State, payment: PaymentId) -> bool {
     state.rails.upp.numbers.get(&payment).is_some()
-}
-
-/// Removes the UPP order of a payment that is being pruned, if there is one.
-pub(crate) fn prune_upp(state: &mut State, payment: &Payment) {
-    let upp = &mut state.rails.upp;
-    if let Some(number) = upp.numbers.remove(&payment.id) {
-        upp.rows.remove(&number);
-        upp.pruned += rows::owed_for(payment);
-    }
 }

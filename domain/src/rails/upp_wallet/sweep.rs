@@ -1,4 +1,4 @@
-//! Start, queries, invariants and retention of sweeps.
+//! Start, queries and invariants of sweeps.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use crate::accounting::cdrs::CdrKind;
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::{Account, AccountStatus, movement};
-use crate::base::ids::{AccountId, CallId, IssuedId, RailName, TransferId};
+use crate::base::ids::{AccountId, CallId, RailName, TransferId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -146,20 +146,4 @@ pub(crate) fn check_sweeps(state: &State) -> Result<(), String> {
         .filter(|row| row.available.is_positive() && !is_frozen(row))
         .find(|row| state.is_kept_by_upp(row.id) && !scheduled.contains(&row.id));
     stranded.map_or(Ok(()), |row| Err(format!("{} has {} and no sweep timer", row.id, row.available)))
-}
-
-/// Returns the log time at which [`prune_sweeps`] next has work, given a retention of `retention_ms`.
-pub(crate) fn prune_sweeps_due(state: &State, retention_ms: u64) -> Option<LogTime> {
-    state.rails.sweeps.rows.first().map(|(id, _)| id.issued_at().plus_ms(retention_ms))
-}
-
-/// Removes up to `rows_max` finished sweeps that began before `before`, with their calls.
-pub(crate) fn prune_sweeps(state: &mut State, before: LogTime, rows_max: usize) {
-    let old = state.rails.sweeps.rows.iter().map(|(id, _)| *id).take_while(|id| id.issued_at() < before);
-    let finished = old.filter(|id| state.calls_about(Subject::Sweep(*id)).all(|call| call.phase.is_final()));
-    for id in finished.take(rows_max).collect::<Vec<_>>() {
-        for call in state.rails.sweeps.rows.remove(&id).into_iter().flat_map(|row| row.calls) {
-            state.rails.calls.remove(&call);
-        }
-    }
 }

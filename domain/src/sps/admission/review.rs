@@ -5,7 +5,6 @@ use serde_json::json;
 
 use crate::base::ids::SpApplicationId;
 use crate::base::refusal::Refusal;
-use crate::base::time::LogTime;
 use crate::compliance::merchants::licence;
 use crate::sps;
 use crate::sps::admission;
@@ -16,6 +15,7 @@ use crate::staff::Permission;
 use crate::staff::case::{Case, StaffCommand, check_not_maker};
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::state::retention::Expiring;
 
 /// Command to submit an application for the admission of an SP ([`crate::Command::RequestAdmission`]).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -128,6 +128,7 @@ pub(crate) fn decide_admission(
     let (by, at) = (state.entry.actor_name(), state.now);
     let (status, outcome) = match decision {
         AdmissionDecision::Reject(reason) => {
+            state.retention.schedule(at, Expiring::SpApplication(id));
             (AdmissionStatus::Rejected { reason: reason.clone(), by, at }, Outcome::SpApplication(id))
         }
         AdmissionDecision::Admit(grade) => {
@@ -146,14 +147,4 @@ pub(crate) fn decide_admission(
         licence::enforce(state, sp);
     }
     Ok(outcome)
-}
-
-/// Removes up to `rows_max` applications rejected before `before`. Admitted applications are kept with their SP.
-pub(crate) fn prune_admissions(state: &mut State, before: LogTime, rows_max: usize) {
-    let prunable = state.sp_applications().take_while(|row| row.at < before);
-    let prunable = prunable.filter(|row| matches!(row.status, AdmissionStatus::Rejected { at, .. } if at < before));
-    let prunable: Vec<SpApplicationId> = prunable.map(|row| row.id).take(rows_max).collect();
-    for id in prunable {
-        state.sps.admissions.rows.remove(&id);
-    }
 }

@@ -1,14 +1,17 @@
 //! The home province's side of a dispute: the work order that follows it, and the buyer's SMS.
 
 use crate::accounting::balancing::chargebacks;
+use crate::base::ids::OrderId;
 use crate::base::ids::{DisputeId, IssuedId, Msisdn};
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
+use crate::cold::status::Status;
 use crate::sms::disputes::DisputeSms;
 use crate::sms::notify::notify;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
 use crate::state::outcome::Outcome;
+use crate::state::retention::Expiring;
 use crate::support::disputes::{DisputeNotice, DisputeOutcome, DisputeStatus, Followed, PER_ORDER_MAX, VERSION_MAX};
 use crate::support::notes::SystemNote;
 use crate::support::work_orders::{EscalationReason, WorkOrderKind, WorkOrderStatus, automatic};
@@ -65,7 +68,9 @@ pub(super) fn follow(state: &mut State, msisdn: Msisdn, notice: &DisputeNotice) 
     };
     let row = Followed { msisdn, work_order, version: notice.version, status: notice.status, at: state.now };
     state.entry.digest.feed(&(key, row));
-    state.support.disputes.followed.insert(key, row);
+    if state.support.disputes.followed.insert(key, row).is_none() {
+        state.retention.schedule(state.now, Expiring::FollowedDispute(key.0, key.1));
+    }
     let is_roaming = notice.dispute.province() != Some(state.province);
     if is_roaming && notice.is_chargeback && notice.status == DisputeStatus::Closed {
         // The serving province takes one chargeback of an order at a time.
@@ -171,16 +176,18 @@ fn note_of(notice: &DisputeNotice, sms: &DisputeSms) -> SystemNote {
     }
 }
 
-/// Forgets up to `rows_max` disputes without a notice since `before` that are closed or have lost their work order.
-pub(crate) fn prune_followed(state: &mut State, before: LogTime, rows_max: usize) {
-    let has_ended = |row: &Followed| {
-        row.at < before
-            && (row.status == DisputeStatus::Closed
-                || row.work_order.map_or(row.at.plus_ms(UNATTENDED_MS) < before, |id| state.work_order(id).is_none()))
-    };
-    let old = state.support.disputes.followed.iter().take_while(|((order, _), _)| order.issued_at() < before);
-    let ended: Vec<_> = old.filter(|(_, row)| has_ended(row)).map(|(key, _)| *key).take(rows_max).collect();
-    for key in ended {
-        state.support.disputes.followed.remove(&key);
+/// Forgets a dispute without a notice since `before` that is closed or has lost its work order. Returns the status of
+/// its row afterwards.
+pub(crate) fn prune_followed(state: &mut State, key: (OrderId, DisputeId), before: LogTime) -> Status {
+    let Some(row) = state.support.disputes.followed.get(&key) else { return Status::Absent };
+    if row.at >= before {
+        return Status::Finished(row.at);
     }
+    let is_unattended =
+        row.work_order.map_or(row.at.plus_ms(UNATTENDED_MS) < before, |id| state.work_order(id).is_none());
+    if row.status != DisputeStatus::Closed && !is_unattended {
+        return Status::InUse;
+    }
+    state.support.disputes.followed.remove(&key);
+    Status::Absent
 }

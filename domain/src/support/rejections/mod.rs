@@ -155,6 +155,12 @@ impl RejectionRows {
         }
     }
 
+    /// Returns the log time at which [`Self::prune`] next has work.
+    pub(crate) fn prune_due(&self) -> Option<LogTime> {
+        let oldest = self.queues.iter().filter_map(Table::first);
+        oldest.filter_map(|(number, msisdn)| Some(self.rows.get(&(*msisdn, *number))?.at.plus_ms(RETENTION_MS))).min()
+    }
+
     /// Checks that each rejection is in exactly one queue, and that all limits hold.
     pub(crate) fn check(&self) -> Result<(), String> {
         for (&(msisdn, number), row) in self.rows.iter() {

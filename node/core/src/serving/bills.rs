@@ -10,6 +10,7 @@
 //! after the query, the SP refuses the order and it is reversed.
 
 use mpss_domain::base::ids::BillNumber;
+use mpss_domain::cold::NaturalKey;
 use mpss_domain::fulfilment::bills::{Bill, BillCustomer};
 use mpss_domain::products::{Application, ProductStatus};
 use mpss_domain::{Money, OrderId, OrderStatus, ProductId, Refusal, SpId, State};
@@ -58,8 +59,8 @@ impl Serving {
     /// [`RequestError::Refused`] if the product is not on sale or is not a bill payment; [`RequestError::Unavailable`]
     /// if the SP gives no usable response, or too many queries await it.
     pub async fn query_bill(&self, product: ProductId, number: BillNumber) -> Result<BillDetails, RequestError> {
-        let query = |state: &State| prepare_enquiry(state, product, number);
-        let enquiry = self.context.replica.read_linearizable(query).await??;
+        self.context.replica.read_linearizable(|_| ()).await?;
+        let enquiry = self.read_bill(product, number, |state| prepare_enquiry(state, product, number)).await??;
         enquiry.off_sale.map_or(Ok(()), |refusal| Err(RequestError::refused(refusal)))?;
         // Any caller can ask, so half of the window is kept for payments.
         self.bill_details(enquiry, self.context.settings.sp.bill_queries_in_flight_max.div_ceil(2)).await
@@ -85,9 +86,22 @@ impl Serving {
                 .then(|| prepare_enquiry(state, product, bill.number))
         };
         self.context.replica.recall_response(request.id).await?;
-        let Some(Ok(enquiry)) = self.context.replica.read(query) else { return Ok(bill) };
+        let Some(Ok(enquiry)) = self.read_bill(product, bill.number, query).await? else { return Ok(bill) };
         let off_sale = enquiry.off_sale;
         self.verify_bill(enquiry, bill).await.map_err(|error| off_sale.map_or(error, RequestError::refused))
+    }
+
+    /// Runs `query` on a state that has the order which has paid the bill, even if that was evicted.
+    async fn read_bill<R>(
+        &self,
+        product: ProductId,
+        number: BillNumber,
+        query: impl FnOnce(&State) -> R,
+    ) -> Result<R, RequestError> {
+        let replica = &self.context.replica;
+        let sp = replica.read(|state| state.product(product).map(|row| row.terms().sp));
+        let name = sp.map(|sp| NaturalKey::Bill(sp, number).into());
+        Ok(replica.read_with_cold(name.as_slice(), query).await?)
     }
 
     /// Verifies `bill` against the local order that already has it, or else by querying the SP.

@@ -215,8 +215,15 @@ fn search_link(id: &str) -> Cell {
 /// Adds a link to the record that a call to a payment rail belongs to. That record has its own permission.
 async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProblem> {
     let (request, Ok(id)) = (page.request, text.parse::<CallId>()) else { return Ok(()) };
-    let read = move |state: &State| state.call(id).map(|call| (call.subject, call.subscriber()));
-    let Some(subject) = request.find(Permission::OrderRead, id, id.to_string(), read).await? else {
+    let read = move |state: &State| {
+        let call = state.call(id)?;
+        let wallet = match call.subject {
+            Subject::Withdrawal(withdrawal) => state.withdrawal(withdrawal).map(|row| row.wallet),
+            _ => None,
+        };
+        Some(((call.subject, wallet), call.subscriber()))
+    };
+    let Some((subject, wallet)) = request.find(Permission::OrderRead, id, id.to_string(), read).await? else {
         page.empty_state(request.t("本省没有该通道请求。", "This province has no such call."));
         return Ok(());
     };
@@ -227,7 +234,7 @@ async fn add_call(page: &mut PageBuilder<'_>, text: &str) -> Result<(), ApiProbl
         Subject::Recharge(top_up) | Subject::BankTopUp(top_up) => top_up.to_string(),
         Subject::AdjustmentRefund(difference) => difference.to_string(),
         Subject::Withdrawal(refund) => {
-            let wallet = request.read_local(Permission::SubscriberRead, |state| Some(state.withdrawal(refund)?.wallet));
+            let wallet = request.read_local(Permission::SubscriberRead, |_| wallet);
             wallet.map_or_else(|| refund.to_string(), |wallet| wallet.to_string())
         }
         Subject::Payout(settlement) => settlement.to_string(),

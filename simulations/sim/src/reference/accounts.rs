@@ -282,7 +282,7 @@ impl Reference {
         let tier = self.subscribers.get(&account.msisdn).map(|subscriber| subscriber.tier).unwrap_or_default();
         let maximums = self.limits(account.kind, tier);
         let limits = (account.per_payment_limit.min(maximums.per_payment), account.daily_limit.min(maximums.daily));
-        Outcome::Account(Box::new(AccountView { account, paid_out, limits }))
+        Outcome::Account(Box::new(AccountView { account, paid_out, limits, withdrawal: None }))
     }
 
     pub(super) fn locked(&mut self, account: AccountId, until: LogTime) {

@@ -18,15 +18,15 @@ impl State {
         self.lottery.awards.awards.get(&id)
     }
 
-    /// Returns all retained awards, oldest first.
+    /// Returns the awards in memory, oldest first.
     pub fn awards(&self) -> impl Iterator<Item = &Award> {
         self.lottery.awards.awards.iter().map(|(_, award)| award)
     }
 
-    /// Returns a bet's award, unless it was rejected or returned.
+    /// Returns `true` if a bet has an award that was not rejected or returned.
     #[must_use]
-    pub fn award_of(&self, order: OrderId) -> Option<&Award> {
-        self.award(*self.lottery.awards.bets.get(&order)?)
+    pub fn is_awarded(&self, order: OrderId) -> bool {
+        self.lottery.awards.bets.get(&order).is_some()
     }
 
     /// Returns a local subscriber's prize by its award id.
@@ -35,7 +35,7 @@ impl State {
         self.lottery.awards.prizes.get(&id)
     }
 
-    /// Returns all retained prizes, oldest first.
+    /// Returns the prizes in memory, oldest first.
     pub fn prizes(&self) -> impl Iterator<Item = &Prize> {
         self.lottery.awards.prizes.iter().map(|(_, prize)| prize)
     }

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::accounting::events as accounting;
 use crate::accounts::{AccountKind, movement};
-use crate::base::ids::{AwardId, EffectId, IssuedId, Msisdn, OrderId, SpId};
+use crate::base::ids::{AwardId, EffectId, Msisdn, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::blocklist;
@@ -126,7 +126,7 @@ pub(crate) fn request_award(state: &mut State, command: &RequestAward) -> Result
     if !is_bet || order.status != OrderStatus::Delivered || is_withdrawn {
         return Err(Refusal::NotABet);
     }
-    if state.award_of(command.order).is_some() && !is_planted(Mutant::BetAwardedTwice) {
+    if state.is_awarded(command.order) && !is_planted(Mutant::BetAwardedTwice) {
         return Err(Refusal::AlreadyAwarded);
     }
     let permit = MovementRequest {
@@ -341,39 +341,5 @@ fn change_award(state: &mut State, id: AwardId, change: impl FnOnce(&mut Award))
 /// [`Refusal::OrderAwarded`].
 pub(crate) fn check_not_awarded(state: &State, order: OrderId) -> Result<(), Refusal> {
     mutant!(AwardedBetReversed, return Ok(()));
-    state.award_of(order).map_or(Ok(()), |_| Err(Refusal::OrderAwarded))
-}
-
-/// Removes final awards whose bets are no longer in memory, and settled prizes, if older than `before`; up to
-/// `rows_max` of each.
-pub(crate) fn prune_awards(state: &mut State, before: crate::base::time::LogTime, rows_max: usize) {
-    let ended = |award: &Award| award.final_at.is_some_and(|(at, _)| at < before);
-    let awards = state.awards().take_while(|award| award.id.issued_at() < before);
-    let awards = awards.filter(|award| ended(award) && state.order(award.order).is_none());
-    for award in awards.take(rows_max).cloned().collect::<Vec<_>>() {
-        state.lottery.awards.awards.remove(&award.id);
-        state.lottery.awards.references.remove(&award.key);
-        if state.lottery.awards.bets.get(&award.order) == Some(&award.id) {
-            state.lottery.awards.bets.remove(&award.order);
-        }
-    }
-    let prizes = state.prizes().take_while(|prize| prize.id.issued_at() < before);
-    let prunable = |prize: &&crate::fulfilment::lottery::awards::Prize| {
-        // Keep an in-doubt prize while reconciliation has an open item for it.
-        let is_in_doubt = matches!(prize.status, crate::fulfilment::lottery::awards::PrizeStatus::InDoubt(_));
-        let waits = is_in_doubt && prize.calls.iter().any(|call| state.doubt_of(*call).is_some());
-        !waits
-            && prize.at < before
-            && !matches!(
-                prize.status,
-                crate::fulfilment::lottery::awards::PrizeStatus::Waiting
-                    | crate::fulfilment::lottery::awards::PrizeStatus::Paying(_)
-            )
-    };
-    for id in prizes.filter(prunable).map(|prize| prize.id).take(rows_max).collect::<Vec<_>>() {
-        let calls = state.lottery.awards.prizes.remove(&id).map(|prize| prize.calls).unwrap_or_default();
-        for call in calls {
-            state.rails.calls.remove(&call);
-        }
-    }
+    if state.is_awarded(order) { Err(Refusal::OrderAwarded) } else { Ok(()) }
 }

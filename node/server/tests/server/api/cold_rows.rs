@@ -1,4 +1,4 @@
-//! An evicted order can be read, replayed and refunded like a recent one.
+//! An evicted transaction can be read, replayed and refunded like a recent one.
 
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 
@@ -53,4 +53,20 @@ async fn evicted_order_is_read_replayed_and_refunded() {
     assert_eq!(without_log_index(api.get(&path).await)["status"], "partly_refunded");
     refund("four").await.problem(422, "request_too_old");
     actors.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn evicted_transfer_is_read_and_replayed() {
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    api.account(2, 0).await;
+    let body = json!({
+        "payer_msisdn": local(1).to_string(), "payee_msisdn": local(2).to_string(), "amount": "1.00", "payment_password": TEST_PASSWORD,
+    });
+    let first = api.post("/v1/transfers", "first", body.clone()).await.is(201);
+    let path = first.header("location").unwrap();
+    let shown = without_log_index(api.get(path).await);
+    api.node.evict_all().await;
+    assert_eq!(without_log_index(api.get(path).await), shown);
+    assert_eq!(api.post("/v1/transfers", "first", body).await.is(201).bytes, first.bytes);
 }

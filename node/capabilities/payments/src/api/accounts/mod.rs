@@ -20,8 +20,7 @@ use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
 
-use self::account_response::{account_response, add_upp_balance, current_account};
-use self::withdrawals::started_withdrawal;
+use self::account_response::{account_response, add_upp_balance, current_account, withdrawal_info};
 
 pub(crate) mod account_response;
 pub(crate) mod lines;
@@ -31,7 +30,6 @@ pub(crate) mod subscribers;
 pub(crate) mod top_ups;
 pub(crate) mod transfers;
 pub(crate) mod upp_wallet;
-mod withdrawals;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -234,20 +232,18 @@ pub(crate) async fn close(State(api): State<ApiState>, call: ApiRequest) -> Hand
 /// to the UPP since.
 pub(crate) async fn account_changed(api: &ApiState, status: StatusCode, reply: &Reply) -> HandlerResult {
     let Outcome::Account(view) = &reply.outcome else { return Err(unexpected(reply)) };
-    let (is_held_here, withdrawal) = match view.account.kind {
+    let is_held_here = match view.account.kind {
         AccountKind::StoredValue => {
-            let read = |state: &mpss_domain::State| {
-                (state.link(view.account.id).is_none(), started_withdrawal(state, &view.account, reply.index))
-            };
+            let read = |state: &mpss_domain::State| state.link(view.account.id).is_none();
             let cached = api.context.replica.read_at(reply.index, read).await;
             // The change is applied. If this replica cannot read it in time, the caller must retry.
             cached.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?
         }
-        AccountKind::Communication | AccountKind::Bank => (false, None),
+        AccountKind::Communication | AccountKind::Bank => false,
     };
     // Use the day of the change, not today, so that a replay gets the same response.
     let mut body = account_response(&view.account, view.limits, is_held_here, view.account.used_day, reply.index);
-    body.withdrawal = withdrawal;
+    body.withdrawal = view.withdrawal.map(withdrawal_info);
     if view.paid_out.is_positive() {
         body.paid_out = Some(view.paid_out.into());
     }

@@ -290,6 +290,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 
 /// Returns the top-up that `reply` accepted. If this replica cannot read it in time, the caller must retry.
 async fn top_up_of(api: &ApiParts, reply: &Reply, id: TopUpId) -> Result<TopUpSnapshot, Problem> {
-    let found = api.context.replica.read_at(reply.index, |state| TopUpSnapshot::find(state, id)).await;
+    let found = api.context.replica.read_at_with_cold(reply.index, id, |state| TopUpSnapshot::find(state, id)).await;
     found.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(reply))
 }

@@ -81,7 +81,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     tracing::Span::current().record("transfer_id", tracing::field::display(id));
     let read = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, reply.index));
     // The transfer is applied. If this replica cannot read it in time, the caller must retry.
-    let body = api.context.replica.read_at(reply.index, read).await;
+    let body = api.context.replica.read_at_with_cold(reply.index, id, read).await;
     let body = body.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/transfers/{id}")))
 }
@@ -96,7 +96,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     call.query(&[])?;
     let id: TransferId = call.id()?;
     let read = |state: &mpss_domain::State| state.transfer(id).map(|transfer| transfer_as_of(transfer, state.index()));
-    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let body = api.context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::TransferNotFound).for_path_resource())?))
 }
 

@@ -181,7 +181,7 @@ pub(crate) async fn reveal(State(api): State<ApiState>, call: ApiRequest) -> Han
         let shown_at = state.order(id).and_then(mpss_domain::Order::revealed_at);
         Ok::<_, Problem>((shown_at.ok_or_else(|| unexpected(&reply))?, decrypt_cards(state, id, cipher)?))
     };
-    let seen = api.context.replica.read_at(reply.index, read).await;
+    let seen = api.context.replica.read_at_with_cold(reply.index, id, read).await;
     let (shown_at, cards) = seen.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))??;
     let body = CardsResponse { order_id: id.into(), shown_at: shown_at.into(), cards, log_index: reply.index };
     let mut response = response::changed(StatusCode::OK, &body, &reply);

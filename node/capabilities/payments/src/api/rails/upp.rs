@@ -20,6 +20,7 @@ use mpss_api::errors::unexpected;
 use mpss_client::{ConfirmUppRequest, PayUppRequest, RefundUppRequest, ReverseUppRequest};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
+use mpss_domain::cold::NaturalKey;
 use mpss_domain::rails::upp::{PayUpp, UppView};
 use mpss_domain::{
     Command, Money, Msisdn, Outcome, PasswordCheck, PaymentStatus, Refusal, Reply, State as ProvinceState, UppNumber,
@@ -207,7 +208,12 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
         return api.forward(&call, home).await;
     }
     let read = |state: &ProvinceState| state.upp_view(number).map(|view| (view, state.index()));
-    let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let found = api
+        .context
+        .replica
+        .read_linearizable_with_cold(NaturalKey::UppOrder(number), read)
+        .await
+        .map_err(RequestError::from)?;
     let found = found.filter(|(view, _)| view.msisdn == msisdn);
     let (view, index) = found.ok_or_else(|| Problem::refused(Refusal::UppOrderNotFound).for_path_resource())?;
     Ok(response::found(&UppOrderResponse::new(&view, index)))

@@ -6,6 +6,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
+use mpss_core::request_error::RequestError;
 use mpss_domain::{AwardId, Command, Outcome, Refusal, SpId, command};
 use mpss_http::validation::json::Str;
 use mpss_http::validation::{field, text};
@@ -71,7 +72,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let reply = api.propose(call.request(key, &input), Command::RequestAward(input.validate(sp)?)).await?;
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let read = |state: &mpss_domain::State| state.award(id).map(|award| AwardResponse::as_of(award, reply.index));
-    let body = api.context.replica.read_at(reply.index, read).await;
+    let body = api.context.replica.read_at_with_cold(reply.index, id, read).await;
     // The award is accepted. If this replica cannot read it in time, the caller must retry.
     let body = body.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/sp/awards/{id}")))
@@ -92,6 +93,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let read = |state: &mpss_domain::State| {
         state.award(id).filter(|award| award.sp == sp).map(|award| AwardResponse::as_of(award, state.index()))
     };
-    let body = api.context.replica.read(read);
+    let body = api.context.replica.read_with_cold(&[id.into()], read).await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).for_path_resource())?))
 }

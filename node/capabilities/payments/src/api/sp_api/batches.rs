@@ -91,7 +91,12 @@ impl BatchKind for Awards {
         let read = |state: &mpss_domain::State| {
             Some(batch::AcceptedStatus::Award(state.award(id)?.status_as_of(reply.index).into()))
         };
-        let status = api.context.replica.read_at(reply.index, read).await.map_err(|_| ErrorCode::OutcomeUnknown)?;
+        let status = api
+            .context
+            .replica
+            .read_at_with_cold(reply.index, id, read)
+            .await
+            .map_err(|_| ErrorCode::OutcomeUnknown)?;
         let status = status.ok_or_else(|| unexpected(&reply))?;
         Ok(LineOutcome::accepted(
             AcceptedRequest { order_id, award_id: Some(id.into()), status, log_index: reply.index },

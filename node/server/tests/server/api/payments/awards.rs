@@ -216,3 +216,19 @@ async fn prize_waits_if_winner_has_no_account() {
     api.get(&format!("/v1/subscribers/{}/prizes", visitor(1))).await.is(200);
     assert_eq!(api.peers.calls().len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn evicted_award_is_read_and_not_paid_again() {
+    let (api, sp, product) = lottery_setup().await;
+    api.account(1, 10).await;
+    let order = api.bet(1, &product, "bet").await;
+    let other = api.bet(1, &product, "other-bet").await;
+    api.fund(&sp, "100.00").await.is(200);
+    let first = api.post("/v1/awards", "award", award(&sp, &order, "L-1", "5.00")).await.is(201);
+    api.node.evict_all().await;
+    assert_eq!(api.get(first.header("location").unwrap()).await.is(200).json()["status"], "accepted");
+    api.post("/v1/awards", "other", award(&sp, &other, "L-1", "5.00")).await.problem(422, "award_mismatch");
+    api.node.evict_all().await;
+    api.post("/v1/awards", "second", award(&sp, &order, "L-2", "5.00")).await.problem(422, "already_awarded");
+    assert_eq!(api.post("/v1/awards", "award", award(&sp, &order, "L-1", "5.00")).await.is(201).bytes, first.bytes);
+}

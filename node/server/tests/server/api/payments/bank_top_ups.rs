@@ -318,3 +318,15 @@ async fn journal_records_settlement_data_of_bank_top_up() {
     let (at, reference, on) = settled.expect("the bank says on which day it settles");
     assert_eq!((on, reference.len()), (at.business_day(), 6));
 }
+
+#[tokio::test(start_paused = true)]
+async fn evicted_top_up_is_read_and_replayed() {
+    let fixture = BankFixture::open().await;
+    let (account, _) = fixture.subscriber(1, false).await;
+    let first = fixture.execute(&account, "first", by_bank("10.00")).await.is(202);
+    let done = fixture.final_state(&first).await;
+    fixture.api.node.evict_all().await;
+    assert_eq!(steps(&fixture.final_state(&first).await), steps(&done));
+    assert_eq!(fixture.execute(&account, "first", by_bank("10.00")).await.is(202).bytes, first.bytes);
+    assert_eq!(fixture.card(), (ON_CARD - 1_000, 0));
+}

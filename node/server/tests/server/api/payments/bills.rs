@@ -1,5 +1,6 @@
 //! Bills through the public API: queried at their SP, and paid exactly and once.
 
+use mpss_domain::{Command, command};
 use mpss_gateways::sp::{BillResponse, BillStatus};
 use mpss_test_province::SpMode;
 
@@ -318,4 +319,18 @@ async fn bill_limits_are_configurable() {
     pay("80.01").await.problem(422, "per_payment_limit_exceeded");
     api.bill_is(due("80.00"));
     pay("80.00").await.is(201);
+}
+
+#[tokio::test(start_paused = true)]
+async fn bill_of_an_evicted_order_stays_paid() {
+    let api = TestApi::open().await;
+    api.account(1, 200).await;
+    let product = api.bill_product().await;
+    api.bill_is(due("86.50"));
+    let order = api.post("/v1/orders", "pay", bill_order(1, &product, BILL, "86.50")).await.is(201).json();
+    let responses = vec![(order["order_id"].as_str().unwrap().parse().unwrap(), true)];
+    api.node.propose(Command::RecordDeliveries(command::RecordDeliveries { responses })).await;
+    api.node.evict_all().await;
+    assert_eq!(api.bill_status(&product).await["status"], "paid");
+    api.post("/v1/orders", "again", bill_order(1, &product, BILL, "86.50")).await.problem(422, "bill_paid");
 }

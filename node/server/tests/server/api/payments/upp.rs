@@ -517,3 +517,15 @@ async fn order_from_before_porting_out_stays_at_home_province() {
     assert_eq!(here.run("N3", "payment", body).await.status, 201);
     assert_eq!(here.api.peers.calls().pop().unwrap().0.code(), 51);
 }
+
+#[tokio::test(start_paused = true)]
+async fn evicted_upp_order_is_found_by_its_number() {
+    let here = UppFixture::open().await;
+    let alice = here.api.account(1, 100).await;
+    let paid = here.pay("N1", 1, "virtual", 2_000).await;
+    here.api.node.evict_all().await;
+    let shown = here.about("N1", "query", 1, json!({})).await;
+    let again = here.pay("N1", 1, "virtual", 2_000).await;
+    assert_eq!([&shown.body["payment_id"], &again.body["payment_id"]], [&paid.body["payment_id"]; 2], "{shown:?}");
+    assert_eq!(here.balance(&alice).await, "80.00");
+}

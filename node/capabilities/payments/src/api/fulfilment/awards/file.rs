@@ -165,7 +165,8 @@ async fn import_line(
             let Outcome::Award(id) = reply.outcome else { return body };
             let read = |state: &mpss_domain::State| state.award(id).map(|award| award.status_as_of(reply.index));
             body.award_id = Some(id.into());
-            body.status = api.context.replica.read_at(reply.index, read).await.ok().flatten().map(Into::into);
+            body.status =
+                api.context.replica.read_at_with_cold(reply.index, id, read).await.ok().flatten().map(Into::into);
         }
         Err(RequestError::Refused { refusal, .. }) => {
             body.refused = Some(refusal.code());

@@ -125,7 +125,7 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let reply = api.propose(call.request(key, &input), command).await?;
     let Outcome::Award(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let read = |state: &mpss_domain::State| state.award(id).map(|award| AwardResponse::as_of(award, reply.index));
-    let body = api.context.replica.read_at(reply.index, read).await;
+    let body = api.context.replica.read_at_with_cold(reply.index, id, read).await;
     // The award is accepted. If this replica cannot read it in time, the caller must retry.
     let body = body.map_err(|_| Problem::new(ErrorCode::OutcomeUnknown))?.ok_or_else(|| unexpected(&reply))?;
     Ok(response::created(&body, &reply, &format!("/v1/awards/{id}")))
@@ -141,6 +141,6 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     call.query(&[])?;
     let id: AwardId = call.id()?;
     let read = |state: &mpss_domain::State| state.award(id).map(|award| AwardResponse::as_of(award, state.index()));
-    let body = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
+    let body = api.context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
     Ok(response::found(&body.ok_or_else(|| Problem::refused(Refusal::AwardNotFound).for_path_resource())?))
 }
