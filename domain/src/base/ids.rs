@@ -2,9 +2,10 @@
 //! (source §5.3).
 
 use std::fmt;
+use std::num::NonZeroU64;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::base::bank_name::BankName;
 use crate::base::digits::Digits;
@@ -353,13 +354,13 @@ impl AnyId {
     /// Returns the log time at which the id was issued.
     #[must_use]
     pub fn issued_at(self) -> LogTime {
-        OrderId(self.bits).issued_at()
+        OrderId::from_bits(self.bits).issued_at()
     }
 
     /// Returns the issuing province, or `None` if the bits hold no valid province code.
     #[must_use]
     pub fn province(self) -> Option<ProvinceId> {
-        OrderId(self.bits).province()
+        OrderId::from_bits(self.bits).province()
     }
 
     /// Appends the string form to `out`.
@@ -485,16 +486,50 @@ external_ids! {
     SaleReference "a sale's reference has 1 to 32 printable ASCII characters without spaces";
 }
 
+/// A number below `u64::MAX`. It is stored plus one, so that an `Option` of it needs no tag.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Bits(NonZeroU64);
+
+impl Bits {
+    #[inline]
+    const fn new(bits: u64) -> Self {
+        Self(NonZeroU64::MIN.saturating_add(bits))
+    }
+
+    #[inline]
+    const fn get(self) -> u64 {
+        self.0.get() - 1
+    }
+}
+
+impl fmt::Debug for Bits {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&self.get(), f)
+    }
+}
+
+impl Serialize for Bits {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_u64(self.get())
+    }
+}
+
+impl<'de> Deserialize<'de> for Bits {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        u64::deserialize(deserializer).map(Self::new)
+    }
+}
+
 macro_rules! issued_ids {
     ($($(#[$doc:meta])* $name:ident $letter:literal $what:literal;)*) => {$(
         $(#[$doc])*
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-        pub struct $name(u64);
+        pub struct $name(Bits);
 
         impl IssuedId for $name {
             const LETTER: char = $letter;
-            fn from_bits(bits: u64) -> Self { Self(bits) }
-            fn bits(self) -> u64 { self.0 }
+            fn from_bits(bits: u64) -> Self { Self(Bits::new(bits)) }
+            fn bits(self) -> u64 { self.0.get() }
         }
 
         impl fmt::Display for $name {
@@ -512,7 +547,7 @@ macro_rules! issued_ids {
         impl FromStr for $name {
             type Err = IdError;
             fn from_str(text: &str) -> Result<Self, IdError> {
-                parse_issued($letter, text).map(Self).ok_or(IdError($what))
+                parse_issued($letter, text).map(Self::from_bits).ok_or(IdError($what))
             }
         }
     )*};
@@ -579,7 +614,7 @@ pub struct EffectId(pub u64);
 
 /// The position of a journal record: log index and offset within the entry. Positions sort chronologically.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct RecordPosition(u64);
+pub struct RecordPosition(Bits);
 
 impl RecordPosition {
     const OFFSET_BITS: u32 = 16;
@@ -587,31 +622,31 @@ impl RecordPosition {
     /// Returns the position of the `offset`-th record of log entry `index`.
     #[must_use]
     pub const fn new(index: u64, offset: u16) -> Self {
-        Self((index << Self::OFFSET_BITS) | offset as u64)
+        Self::from_number((index << Self::OFFSET_BITS) | offset as u64)
     }
 
     /// Returns the log index.
     #[must_use]
     pub const fn index(self) -> u64 {
-        self.0 >> Self::OFFSET_BITS
+        self.number() >> Self::OFFSET_BITS
     }
 
     /// Returns the offset within the entry.
     #[must_use]
     pub const fn offset(self) -> u16 {
-        (self.0 & 0xffff) as u16
+        (self.number() & 0xffff) as u16
     }
 
     /// Returns the log index and the offset packed into one integer.
     #[must_use]
     pub const fn number(self) -> u64 {
-        self.0
+        self.0.get()
     }
 
     /// Creates a position from its packed form.
     #[must_use]
     pub const fn from_number(number: u64) -> Self {
-        Self(number)
+        Self(Bits::new(number))
     }
 }
 
