@@ -6,10 +6,10 @@ use crate::accounting::balancing::adjust;
 use crate::accounting::settlement::{automatic, settle};
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::encoding;
-use crate::base::ids::{ApprovalId, EffectId, ProvinceId};
+use crate::base::ids::{ApprovalId, EffectId, IssuedId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::base::time::DAY_MS;
+use crate::base::time::{DAY_MS, LogTime};
 use crate::cold::{Pin, pins};
 use crate::fulfilment::lottery::awards::request as awards;
 use crate::machine::command::{Command, DecideApproval};
@@ -173,7 +173,8 @@ fn defer(state: &mut State, maker: Name, deferred: &Command, case: &Case) -> Res
             && matches!(row.pending, ApprovalSubject::Command(_))
             && state.now.ms_since(row.at) < DAY_MS
     };
-    let recent = || state.approval_requests().filter(is_recent);
+    let first = ApprovalId::issue(LogTime(state.now.0.saturating_sub(DAY_MS)), ProvinceId::NATIONAL, 0);
+    let recent = || state.staff.requests.iter_from(first).map(|(_, row)| row).filter(is_recent);
     let pending = recent().filter(|row| row.maker == maker && row.status == ApprovalStatus::Pending);
     Quota::UserPendingApprovals.check_beside(state, pending.count())?;
     let earlier =

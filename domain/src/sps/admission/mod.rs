@@ -194,5 +194,7 @@ pub struct Admissions {
     pub(crate) rows: Table<SpApplicationId, SpApplication, 16>,
     /// The application of each SP.
     pub(crate) of_sp: Table<SpId, SpApplicationId, 64>,
+    /// The credit codes of the applications that are not rejected.
+    credit_codes: Table<CreditCode, (), 64>,
     pub(crate) policy: AdmissionPolicy,
 }

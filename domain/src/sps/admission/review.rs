@@ -63,8 +63,7 @@ pub(crate) fn request_admission(state: &mut State, command: &RequestAdmission) -
     check_profile(state, &command.profile)?;
     // A second SP would let a company escape its grade, its limits and its suspension.
     let code = command.profile.credit_code;
-    let is_current = |row: &SpApplication| !matches!(row.status, AdmissionStatus::Rejected { .. });
-    if code.is_some() && state.sp_applications().any(|row| row.profile.credit_code == code && is_current(row)) {
+    if code.is_some_and(|code| state.sps.admissions.credit_codes.get(&code).is_some()) {
         return Err(Refusal::SpCreditCodeUsed);
     }
 
@@ -84,6 +83,9 @@ pub(crate) fn request_admission(state: &mut State, command: &RequestAdmission) -
     };
     state.entry.digest.feed(&row);
     state.sps.admissions.rows.insert(id, row);
+    if let Some(code) = code {
+        state.sps.admissions.credit_codes.insert(code, ());
+    }
     Ok(Outcome::SpApplication(id))
 }
 
@@ -128,6 +130,9 @@ pub(crate) fn decide_admission(
     let (by, at) = (state.entry.actor_name(), state.now);
     let (status, outcome) = match decision {
         AdmissionDecision::Reject(reason) => {
+            if let Some(code) = row.profile.credit_code {
+                state.sps.admissions.credit_codes.remove(&code);
+            }
             state.retention.schedule(at, Expiring::SpApplication(id));
             (AdmissionStatus::Rejected { reason: reason.clone(), by, at }, Outcome::SpApplication(id))
         }
