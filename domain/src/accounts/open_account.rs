@@ -74,7 +74,7 @@ pub(crate) fn open_account(state: &mut State, opening: &OpenAccount) -> Result<O
     }
     let id = open(state, opening)?;
     if let Some(funding) = opening.funding.clone() {
-        state.rails.links.insert(id, Link { source: funding, open_calls: 0 });
+        state.rails.links.insert(id, &Link { source: funding, open_calls: 0 });
     }
     Ok(view_of(state, id, Money::ZERO))
 }

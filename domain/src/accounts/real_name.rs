@@ -53,7 +53,7 @@ pub(crate) fn record_tier(state: &mut State, &RecordTier { msisdn, tier }: &Reco
     let before = subscriber.tier;
     let policy = &state.compliance.policy.persons;
     let person = state.person_with_code(code);
-    if tier > Tier::Anonymous && person.is_some_and(|person| person.is_lapsed) {
+    if tier > Tier::Anonymous && person.as_ref().is_some_and(|person| person.is_lapsed) {
         return Err(Refusal::IdDocumentExpired);
     }
     let earned = person.map_or(Tier::Anonymous, |person| person.earned_tier(policy));

@@ -14,6 +14,7 @@ pub mod ids;
 pub mod money;
 pub mod month;
 pub(crate) mod named_enum;
+pub(crate) mod packed_table;
 pub mod policy_problem;
 pub(crate) mod policy_section;
 pub mod policy_value;

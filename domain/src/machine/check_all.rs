@@ -236,15 +236,15 @@ fn check_calls(state: &State) -> Result<(), String> {
         ensure(moving <= 1 && (!queued || moving == 1), || format!("{id} has {moving} calls in flight"))?;
     }
     let active = state.rails.bindings.iter().filter(|(_, row)| matches!(row.status, BindingStatus::Active(_)));
-    let mut active: Vec<_> = active.map(|(id, row)| (row.msisdn, *id)).collect();
+    let mut active: Vec<_> = active.map(|(id, row)| (row.msisdn, id)).collect();
     active.sort_unstable();
     let is_indexed = state.rails.active_bindings.iter().map(|(key, ())| *key).eq(active);
     ensure(is_indexed, || "the index of confirmed bindings differs from their rows".to_owned())?;
     for (id, binding) in state.rails.bindings.iter() {
-        let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingExpiry(*id))).is_some();
+        let timer = state.timers.get(&Timer::new(binding.until, TimerKind::BindingExpiry(id))).is_some();
         let waits = binding.status == BindingStatus::Waiting;
         ensure(timer == waits, || format!("{id} is {:?} and its timer is set: {timer}", binding.status))?;
-        let indexed = state.rails.waiting_bindings.get(&binding.msisdn) == Some(id);
+        let indexed = state.rails.waiting_bindings.get(&binding.msisdn) == Some(&id);
         ensure(indexed == waits, || format!("{id} is {:?} and indexed as waiting: {indexed}", binding.status))?;
     }
     for account in state.books.balances().map(|(account, _)| account).chain(expected.keys().copied()) {
@@ -255,7 +255,7 @@ fn check_calls(state: &State) -> Result<(), String> {
         }
     }
     for (id, link) in state.rails.links.iter() {
-        let counted = open.get(id).copied().unwrap_or_default();
+        let counted = open.get(&id).copied().unwrap_or_default();
         ensure(link.open_calls == counted, || {
             format!("{id} counts {} open calls, there are {counted}", link.open_calls)
         })?;

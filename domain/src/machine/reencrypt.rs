@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::PartyKey;
+use crate::base::ids::CustomerCode;
 use crate::base::ids::{
     AccountId, BindingRequestId, CorporateId, Msisdn, OrderId, ProductId, SpApplicationId, SpId, SpKeyId, TopUpId,
 };
@@ -45,13 +46,23 @@ pub struct Reencrypt {
 pub(crate) fn reencrypt(state: &mut State, command: &Reencrypt) -> Outcome {
     state.entry.digest.feed(command);
     for (location, old, new) in &command.values {
-        if let Some(bytes) = bytes_at(state, location).filter(|bytes| *bytes == old) {
+        if let SecretLocation::Person(key) = location {
+            replace_person_key(state, *key, old, new);
+        } else if let Some(bytes) = bytes_at(state, location).filter(|bytes| *bytes == old) {
             bytes.clone_from(new);
         }
     }
     Outcome::Done
 }
 
+fn replace_person_key(state: &mut State, key: PersonKey, old: &[u8], new: &[u8]) {
+    if let Some(mut person) = state.person(key).filter(|person| person.identity.data_key.0 == old) {
+        person.identity.data_key.0 = new.to_vec();
+        state.compliance.persons.by_code.insert(person.code, &person);
+    }
+}
+
+/// Returns the ciphertext at `location`, unless its row is kept encoded.
 fn bytes_at<'a>(state: &'a mut State, location: &SecretLocation) -> Option<&'a mut Vec<u8>> {
     Some(match location {
         SecretLocation::Card(serial, ..) => &mut state.pin_cards.cards.get_mut(serial)?.pin.0,
@@ -66,10 +77,7 @@ fn bytes_at<'a>(state: &'a mut State, location: &SecretLocation) -> Option<&'a m
             let mandate = if *index == 0 { &mut row.mandate } else { row.standby.as_mut()? };
             &mut mandate.account.number.0
         }
-        SecretLocation::Person(key) => {
-            let persons = &mut state.compliance.persons;
-            &mut persons.by_code.get_mut(persons.codes.get(key)?)?.identity.data_key.0
-        }
+        SecretLocation::Person(_) => return None,
         SecretLocation::Recipient(order, _) => &mut state.shipping.rows.get_mut(order)?.to.as_mut()?.0,
         SecretLocation::SpSecret(sp, key) => match &mut state.sps.keys.rows.get_mut(&(*sp, *key))?.material {
             SpKeyMaterial::Secret(secret) => &mut secret.0,
@@ -79,8 +87,14 @@ fn bytes_at<'a>(state: &'a mut State, location: &SecretLocation) -> Option<&'a m
 }
 
 impl State {
+    /// Returns the last part of [`State::encrypted_values`]: the keys of the persons from this customer code on.
+    pub fn person_keys_from(&self, first: CustomerCode) -> impl Iterator<Item = (SecretLocation, Vec<u8>)> {
+        let persons = self.compliance.persons.by_code.iter_from(first);
+        persons.map(|(_, row)| (SecretLocation::Person(row.identity.key), row.identity.data_key.0))
+    }
+
     /// Returns all values encrypted with the vault key, except payment codes, which expire after a minute.
-    pub fn encrypted_values(&self) -> impl Iterator<Item = (SecretLocation, &[u8])> {
+    pub fn encrypted_values(&self) -> impl Iterator<Item = (SecretLocation, Vec<u8>)> {
         use SecretLocation::*;
         let cards =
             self.pin_cards.cards.iter().map(|(id, row)| (Card(*id, row.product, row.number), row.pin.as_bytes()));
@@ -112,8 +126,8 @@ impl State {
                 .zip(row.mandates())
                 .map(move |(index, mandate)| (Mandate(*id, index, row.name.clone()), mandate.account.number.as_bytes()))
         });
-        let persons = self.compliance.persons.by_code.iter();
-        let persons = persons.map(|(_, row)| (Person(row.identity.key), row.identity.data_key.as_bytes()));
+        let persons =
+            self.compliance.persons.by_code.first_key().into_iter().flat_map(|first| self.person_keys_from(first));
         secrets
             .chain(accounts)
             .chain(payouts)
@@ -122,6 +136,7 @@ impl State {
             .chain(recharges)
             .chain(bindings)
             .chain(recipients)
+            .map(|(location, bytes)| (location, bytes.to_vec()))
             .chain(persons)
             .filter(|(_, bytes)| !bytes.is_empty())
     }

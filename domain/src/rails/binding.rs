@@ -44,19 +44,19 @@ const CODE_FAILURES_MAX: u8 = 3;
 impl State {
     /// Returns the binding with this id.
     #[must_use]
-    pub fn binding(&self, id: BindingId) -> Option<&Binding> {
+    pub fn binding(&self, id: BindingId) -> Option<Binding> {
         self.rails.bindings.get(&id)
     }
 
     /// Returns the binding with this id, unless it belongs to another bank. `None` names the first bank.
     #[must_use]
-    pub fn binding_at(&self, bank_name: Option<BankName>, id: BindingId) -> Option<&Binding> {
+    pub fn binding_at(&self, bank_name: Option<BankName>, id: BindingId) -> Option<Binding> {
         self.binding(id).filter(|binding| binding.card.bank_name == bank_name)
     }
 
     /// Returns the subscriber's binding that awaits confirmation, if any.
     #[must_use]
-    pub fn waiting_binding(&self, msisdn: Msisdn) -> Option<&Binding> {
+    pub fn waiting_binding(&self, msisdn: Msisdn) -> Option<Binding> {
         self.binding(*self.rails.waiting_bindings.get(&msisdn)?)
     }
 }
@@ -109,7 +109,7 @@ pub(crate) fn bind_card(state: &mut State, msisdn: Msisdn, card: &Card, code: u3
     };
     state.timers.insert(Timer::new(until, TimerKind::BindingExpiry(id)), ());
     state.entry.digest.feed(&binding);
-    state.rails.bindings.insert(id, binding);
+    state.rails.bindings.insert(id, &binding);
     state.rails.waiting_bindings.insert(msisdn, id);
     send_binding_code(state, id);
     Ok(Outcome::Binding(id))
@@ -125,7 +125,7 @@ pub(crate) fn has_bank_account(state: &State, msisdn: Msisdn) -> bool {
 pub(crate) fn send_binding_code(state: &mut State, id: BindingId) {
     let binding = state.binding(id).expect("the caller has found the binding");
     let to = binding.msisdn;
-    let last_four = binding.card.last_four.clone();
+    let last_four = binding.card.last_four;
     let code = binding.code;
     let until = binding.until;
     sms::notify::notify_number(state, to, SmsContent::ConfirmBinding { last_four, code, until });
@@ -159,22 +159,21 @@ pub struct ConfirmBinding {
 /// binding is waiting, so that callers cannot search for one; then the errors of opening an account.
 pub(crate) fn confirm_binding(state: &mut State, command: &ConfirmBinding) -> Result<Outcome, Refusal> {
     attempts::check(state, command.msisdn, Attempt::BindingCode, 1)?;
-    let Some(binding) = state.waiting_binding(command.msisdn) else {
+    let Some(mut binding) = state.waiting_binding(command.msisdn) else {
         attempts::count(state, command.msisdn, Attempt::BindingCode);
         return Err(Refusal::WrongCode);
     };
     let (id, code_matches) = (binding.id, binding.code == command.code);
     if !code_matches {
         attempts::count(state, command.msisdn, Attempt::BindingCode);
-        let row = state.rails.bindings.get_mut(&id).expect("just found");
-        row.failed_codes += 1;
-        let last = row.failed_codes >= CODE_FAILURES_MAX;
-        if last {
+        binding.failed_codes += 1;
+        state.rails.bindings.insert(id, &binding);
+        if binding.failed_codes >= CODE_FAILURES_MAX {
             close_binding(state, id, BindingStatus::Refused);
         }
         return Err(Refusal::WrongCode);
     }
-    let source = FundingSource::Card(Box::new(binding.card.clone()));
+    let source = FundingSource::Card(Box::new(binding.card));
     let opening = OpenAccount {
         msisdn: command.msisdn,
         kind: AccountKind::Bank,
@@ -318,18 +317,17 @@ pub(crate) fn end_active_bindings(state: &mut State, msisdn: Msisdn) {
 pub(crate) fn move_active_bindings(state: &mut State, old: Msisdn, new: Msisdn) {
     for id in active_bindings(state, old) {
         state.rails.active_bindings.remove(&(old, id));
-        let row = state.rails.bindings.get_mut(&id).expect("just found");
+        let mut row = state.binding(id).expect("just found");
         row.msisdn = new;
-        let status = row.status;
-        close_binding(state, id, status);
+        state.rails.bindings.insert(id, &row);
+        close_binding(state, id, row.status);
     }
 }
 
 /// Sets a binding's status, cancels its expiry timer, and notifies the bank.
 fn close_binding(state: &mut State, id: BindingId, status: BindingStatus) {
-    let bank_name = state.binding(id).expect("the caller has found the binding").card.bank_name;
-    let effect = state.add_effect(Effect::NotifyBank { binding: id, bank_name });
-    let row = state.rails.bindings.get_mut(&id).expect("the caller has found the binding");
+    let mut row = state.binding(id).expect("the caller has found the binding");
+    let effect = state.add_effect(Effect::NotifyBank { binding: id, bank_name: row.card.bank_name });
     let previous_effect = std::mem::replace(&mut row.pending_effect, effect);
     if row.status == BindingStatus::Waiting {
         state.rails.waiting_bindings.remove(&row.msisdn);
@@ -342,7 +340,7 @@ fn close_binding(state: &mut State, id: BindingId, status: BindingStatus) {
     }
     row.status = status;
     let timer = Timer::new(row.until, TimerKind::BindingExpiry(id));
-    let row = row.clone();
+    state.rails.bindings.insert(id, &row);
     state.timers.remove(&timer);
     // An earlier notification that is still undelivered is now stale.
     state.remove_effect(previous_effect);

@@ -63,7 +63,7 @@ fn without_account(number: Option<BilledNumber>) -> (Msisdn, AccountId) {
 impl State {
     /// Returns an account's link to its external funding source, or `None` for stored value kept here.
     #[must_use]
-    pub fn link(&self, account: AccountId) -> Option<&Link> {
+    pub fn link(&self, account: AccountId) -> Option<Link> {
         self.rails.links.get(&account)
     }
 
@@ -128,8 +128,8 @@ pub(crate) fn card_of(state: &State, account: AccountId, call: &Call) -> Option<
     if let Some(original) = original {
         return original.card.clone();
     }
-    match &state.link(account)?.source {
-        FundingSource::Card(card) => Some(card.clone()),
+    match state.link(account)?.source {
+        FundingSource::Card(card) => Some(card),
         FundingSource::PhoneBill(_) | FundingSource::Upp => None,
     }
 }
@@ -184,7 +184,11 @@ pub(crate) fn add_call(
         if step.is_authorization() {
             permit.assert_may_debit(account);
         }
-        state.rails.links.get_mut(&account).expect("an externally funded account has a link").open_calls += 1;
+        state
+            .rails
+            .links
+            .update(&account, |link| link.open_calls += 1)
+            .expect("an externally funded account has a link");
     }
     state.rails.calls.insert(id, call);
     note_call(state, subject, id);
@@ -252,8 +256,9 @@ pub(crate) fn finish_call(state: &mut State, id: CallId, phase: Phase, reference
     });
     corporate_calls::schedule_review(state, id, subject);
     let Some(account) = linked else { return };
-    let link = state.rails.links.get_mut(&account).expect("an externally funded account has a link");
+    let mut link = state.rails.links.get(&account).expect("an externally funded account has a link");
     link.open_calls = link.open_calls.checked_sub(1).expect("every call that ends was open");
+    state.rails.links.insert(account, &link);
 }
 
 /// Makes the subject's next queued call ready, unless another call is open.

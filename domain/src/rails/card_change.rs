@@ -40,7 +40,7 @@ pub(crate) fn change_card(
     state: &mut State,
     &ChangeCard { binding: id, ref card, code }: &ChangeCard,
 ) -> Result<Outcome, Refusal> {
-    let binding = state.binding_at(card.bank_name, id).ok_or(Refusal::BindingNotFound)?;
+    let mut binding = state.binding_at(card.bank_name, id).ok_or(Refusal::BindingNotFound)?;
     let (status, msisdn) = (binding.status, binding.msisdn);
     if matches!(status, BindingStatus::Refused | BindingStatus::Expired | BindingStatus::Ended) {
         return Err(Refusal::BindingNotActive);
@@ -52,17 +52,18 @@ pub(crate) fn change_card(
     Quota::BankBindings.take(state, Owner::Bank(card.bank_name), 1)?;
 
     // All checks have passed; nothing below may fail.
-    let row = state.rails.bindings.get_mut(&id).expect("just found");
-    row.card = card.clone();
+    binding.card = card.clone();
     if status == BindingStatus::Waiting && !same_last_four {
-        row.code = code % 1_000_000;
+        binding.code = code % 1_000_000;
     }
-    state.entry.digest.feed(row);
+    state.entry.digest.feed(&binding);
+    state.rails.bindings.insert(id, &binding);
     match status {
         BindingStatus::Active(account) => {
-            let link = state.rails.links.get_mut(&account).expect("an account on a card has a link");
+            let mut link = state.link(account).expect("an account on a card has a link");
             link.source = FundingSource::Card(Box::new(card.clone()));
-            state.entry.digest.feed(link);
+            state.entry.digest.feed(&link);
+            state.rails.links.insert(account, &link);
             movement::record_change(state, account, AccountChange::CardChanged);
             sms::notify::notify(state, msisdn, SmsContent::CardChanged { last_four: card.last_four.clone() });
         }

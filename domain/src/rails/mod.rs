@@ -48,6 +48,7 @@ use crate::base::ids::CallId;
 use crate::base::ids::Msisdn;
 use crate::base::ids::PaymentId;
 use crate::base::ids::RailName;
+use crate::base::packed_table::PackedTable;
 use crate::base::table::Table;
 use crate::base::time::BusinessDay;
 use crate::base::time::LogTime;
@@ -57,7 +58,7 @@ use serde::Serialize;
 /// Accounts with external funds, and the calls to their providers.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct RailRows {
-    pub(crate) links: Table<AccountId, funding::Link, 64>,
+    pub(crate) links: PackedTable<AccountId, funding::Link>,
     pub(crate) payments: Table<PaymentId, funding::RailPayment, 64>,
     pub(crate) calls: Table<CallId, call::Call, 32>,
     /// Serial number of the most recent call.
@@ -66,7 +67,7 @@ pub(crate) struct RailRows {
     pub(crate) first_serials: Table<BusinessDay, u64, 128>,
     /// Final corporate calls, by the time at which pruning next examines them.
     pub(crate) corporate_reviews: Table<(LogTime, CallId), (), 64>,
-    pub(crate) bindings: Table<BindingId, funding::Binding, 64>,
+    pub(crate) bindings: PackedTable<BindingId, funding::Binding>,
     /// The binding that awaits confirmation, by number.
     pub(crate) waiting_bindings: Table<Msisdn, BindingId, 64>,
     /// The confirmed bindings, by number.

@@ -419,7 +419,7 @@ fn reencryption_skips_concurrently_changed_secret() {
     fixture.apply(Command::Reencrypt(Reencrypt {
         values: vec![(position.clone(), vec![1], vec![2]), (position.clone(), vec![1], vec![3])],
     }));
-    assert!(fixture.world.state.encrypted_values().eq([(position, &[2][..])]));
+    assert!(fixture.world.state.encrypted_values().eq([(position, vec![2])]));
 }
 
 proptest! {

@@ -161,13 +161,15 @@ fn next_bank_step(nodes: &Nodes, bank: &str) -> Result<String, String> {
     }
 }
 
-/// Re-encrypts the vault until a whole pass finds nothing to do.
+/// Re-encrypts the vault in pages.
 fn reencrypt(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
     let url = group.nodes.values().next().expect("a group has members");
     let mut total = 0;
+    let mut cursor: Option<String> = None;
     loop {
-        let page = group.send(url, &endpoints::reencrypt())?;
-        let [node_status, reencrypted, unreadable, waiting] =
+        let query = cursor.as_deref().map(|cursor| ("cursor", cursor));
+        let page = group.send(url, &endpoints::reencrypt().query(query.as_slice()))?;
+        let [seen, reencrypted, unreadable, waiting] =
             ["seen", "reencrypted", "unreadable", "waiting"].map(|name| page[name].as_u64().unwrap_or(0));
         if unreadable > 0 {
             return Err(Failure::check(format!(
@@ -179,12 +181,15 @@ fn reencrypt(group: &Group, printer: &mut Printer) -> Result<(), Failure> {
                 "{waiting} SP keys or payout accounts await approval: have them decided first"
             )));
         }
-        if reencrypted == 0 {
+        if reencrypted > 0 {
+            total += reencrypted;
+            printer.line(format!("  {seen} values, {total} re-encrypted"));
+            printer.flush();
+        }
+        let previous = std::mem::replace(&mut cursor, page["next_cursor"].as_str().map(str::to_owned));
+        if cursor.is_none() && (previous.is_some() || reencrypted == 0) {
             return Ok(());
         }
-        total += reencrypted;
-        printer.line(format!("  {node_status} values, {total} re-encrypted"));
-        printer.flush();
     }
 }
 

@@ -97,8 +97,8 @@ impl Cdr {
     /// Fills in the call and the external account on which it moved money.
     pub(crate) fn via_external(self, state: &State, call: &Call) -> Self {
         let account = state.account(call.account).map_or(self.account, |account| account.kind);
-        let billing = match state.link(call.account).map(|link| &link.source) {
-            Some(FundingSource::PhoneBill(billing)) => Some(*billing),
+        let billing = match state.link(call.account).map(|link| link.source) {
+            Some(FundingSource::PhoneBill(billing)) => Some(billing),
             _ => None,
         };
         Self { account, billing, ..self.via_call(call) }

@@ -123,8 +123,8 @@ pub(crate) fn add_entry(state: &mut State, command: &AddBlocklistEntry) -> Resul
 
     // All checks have passed; nothing below may fail.
     let link = if let BlocklistTarget::Card(account) = target { state.link(account) } else { None };
-    let last_four = match link.map(|link| &link.source) {
-        Some(FundingSource::Card(card)) => Some(card.last_four.clone()),
+    let last_four = match link.map(|link| link.source) {
+        Some(FundingSource::Card(card)) => Some(card.last_four),
         _ => None,
     };
     let number = insert(state, command, party, last_four);

@@ -156,7 +156,7 @@ pub(super) fn parties_of_customer(state: &State, code: CustomerCode) -> impl Ite
 
 /// Returns the keys of a customer's verified identity.
 pub(super) fn parties_of_person(state: &State, code: CustomerCode) -> impl Iterator<Item = Party> + use<> {
-    let identity = state.person_with_code(code).map(|person| &person.identity);
+    let identity = state.person_head(code);
     let national = identity.and_then(|identity| identity.national_code).map(Party::NationalCode);
     identity.map(|identity| Party::Person(identity.key)).into_iter().chain(national)
 }

@@ -24,7 +24,7 @@ pub struct GrantIdentityAccess {
 
 impl StaffCommand for GrantIdentityAccess {
     fn case(&self, state: &State) -> Case {
-        let customers = state.person_with_code(self.code).map(|person| person.numbers.clone()).unwrap_or_default();
+        let customers = state.person_with_code(self.code).map(|person| person.numbers).unwrap_or_default();
         let case = Case::new(Permission::PersonAccess, format!("person:{}", state.public_code(self.code)));
         Case { customers, reason: Some(self.reason.clone()), ..case }
     }
@@ -37,9 +37,10 @@ impl StaffCommand for GrantIdentityAccess {
 pub(crate) fn grant_access(state: &mut State, command: &GrantIdentityAccess) -> Result<Outcome, Refusal> {
     let officer = state.entry.actor.ok_or(Refusal::NotPermitted)?;
     let now = state.now;
-    let person = state.compliance.persons.by_code.get_mut(&command.code).ok_or(Refusal::AccountNotFound)?;
+    let mut person = state.compliance.persons.by_code.get(&command.code).ok_or(Refusal::AccountNotFound)?;
     person.readers.retain(|(reader, until)| *reader != officer && now < *until);
     person.readers.push((officer, now.plus_ms(ACCESS_MS)));
     state.entry.digest.feed(&(command.code, &person.readers));
+    state.compliance.persons.by_code.insert(command.code, &person);
     Ok(Outcome::Done)
 }

@@ -9,25 +9,27 @@ pub(crate) fn check_persons(state: &State) -> Result<(), String> {
     let rows = &state.compliance.persons;
     let (mut by_tier, mut spenders) = ([0_u64; 3], 0);
     for (code, person) in rows.by_code.iter() {
-        let is_own = |msisdn| {
-            state.subscriber(msisdn).is_some_and(|row| row.customer_code == *code && row.tier == person.tier())
-        };
+        let is_own =
+            |msisdn| state.subscriber(msisdn).is_some_and(|row| row.customer_code == code && row.tier == person.tier());
         if !person.numbers.iter().copied().all(is_own) {
             return Err(format!("a number of the person {code} has another code or tier"));
         }
-        let is_indexed =
-            person.identity.national_code.is_none_or(|national| rows.by_national_code.get(&national).is_some());
+        let is_indexed = person.identity.national_code.is_none_or(|national| rows.by_national_code.contains(&national));
         if rows.codes.get(&person.identity.key) != Some(code) || !is_indexed {
             return Err(format!("the person {code} is not indexed"));
         }
-        let has_timer = |due| state.timers.get(&Timer::new(due, TimerKind::Person(*code))).is_some();
+        let head = state.person_head(code).map(|head| (head.is_lapsed, head.key, head.national_code));
+        if head != Some((person.is_lapsed, person.identity.key, person.identity.national_code)) {
+            return Err(format!("the first fields of the person {code} are misread"));
+        }
+        let has_timer = |due| state.timers.get(&Timer::new(due, TimerKind::Person(code))).is_some();
         if !person.review_at.map_or(person.closed_at.is_none(), has_timer)
             || person.numbers.is_empty() && person.closed_at.is_none()
         {
             return Err(format!("the person {code} would never be reviewed or erased"));
         }
         by_tier[person.tier() as usize] += u64::from(!person.numbers.is_empty());
-        spenders += usize::from(rows.spending.get(code).is_some());
+        spenders += usize::from(rows.spending.contains(&code));
     }
     let mut unverified = 0;
     for (msisdn, subscriber) in state.accounts.subscribers.iter() {
@@ -37,7 +39,7 @@ pub(crate) fn check_persons(state: &State) -> Result<(), String> {
             Some(_) => return Err(format!("the person {code} lacks a number that has the same code")),
             None => {
                 unverified += 1;
-                spenders += usize::from(rows.spending.get(&code).is_some());
+                spenders += usize::from(rows.spending.contains(&code));
             }
         }
     }

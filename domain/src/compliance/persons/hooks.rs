@@ -80,7 +80,8 @@ pub(crate) fn check_debit(state: &State, debit: &DebitFacts) -> Result<(), Refus
         spending.is_some_and(|spending| spending.used + amount > spending.limit)
     };
     // An expired document must not allow more than a valid one.
-    let lapsed = state.person_with_code(payer.customer_code).filter(|person| person.is_lapsed);
+    let lapsed = state.person_head(payer.customer_code).filter(|person| person.is_lapsed);
+    let lapsed = lapsed.and_then(|_| state.person_with_code(payer.customer_code));
     if exceeds(payer.tier) || lapsed.is_some_and(|person| exceeds(person.granted)) {
         return Err(if payer.tier == Tier::Full { Refusal::YearlyLimitExceeded } else { Refusal::IdentityRequired });
     }
@@ -95,9 +96,10 @@ pub(crate) fn count_debit(state: &mut State, debit: &DebitFacts) {
     let Some(code) = state.subscriber(debit.msisdn).map(|payer| payer.customer_code) else { return };
     let (amount, at_upp) = Route::of(state, debit).changes(state, code, debit.amount);
     let nothing = Spending::starting(state.now.business_day());
-    let row = state.compliance.persons.spending.get_or_insert_with(code, || nothing);
-    *row = row.plus(Spending { total: amount, in_year: amount, at_upp, ..nothing });
-    state.entry.digest.feed(&(code, *row));
+    let before = state.compliance.persons.spending.get(&code).unwrap_or(nothing);
+    let row = before.plus(Spending { total: amount, in_year: amount, at_upp, ..nothing });
+    state.compliance.persons.spending.insert(code, &row);
+    state.entry.digest.feed(&(code, row));
 }
 
 /// Takes back a debit that was accepted at `at`, and was reversed, was released or has failed.
@@ -110,7 +112,7 @@ pub(crate) fn uncount_debit(state: &mut State, msisdn: Msisdn, route: Route, amo
     let (change, at_upp) = route.changes(state, code, -amount);
     let amount = -change;
     // An earlier debit belongs to a person for whom the number is no longer verified.
-    let Some(row) = state.compliance.persons.spending.get_mut(&code).filter(|row| row.since <= counted_on) else {
+    let Some(mut row) = state.compliance.persons.spending.get(&code).filter(|row| row.since <= counted_on) else {
         return;
     };
     row.at_upp += at_upp;
@@ -122,13 +124,14 @@ pub(crate) fn uncount_debit(state: &mut State, msisdn: Msisdn, route: Route, amo
     if let Some((_, spent)) = row.lapse.as_mut().filter(|(from, _)| *from <= at) {
         *spent -= amount.min(*spent);
     }
-    state.entry.digest.feed(&(code, *row));
+    state.compliance.persons.spending.insert(code, &row);
+    state.entry.digest.feed(&(code, row));
 }
 
 /// Schedules a review of the number's person, because an opened or closed account may end or start the retention period.
 pub(crate) fn on_account_opened_or_closed(state: &mut State, msisdn: Msisdn) {
     let code = state.subscriber(msisdn).map(|owner| owner.customer_code);
-    if let Some(code) = code.filter(|code| state.person_with_code(*code).is_some()) {
+    if let Some(code) = code.filter(|code| state.person_head(*code).is_some()) {
         state.timers.insert(Timer::new(state.now, TimerKind::Person(code)), ());
     }
 }

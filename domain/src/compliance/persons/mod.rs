@@ -26,6 +26,7 @@ use crate::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
 use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn, StaffName};
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
+use crate::base::packed_table::PackedTable;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;
@@ -111,10 +112,10 @@ impl PersonPolicy {
 /// Persons and their spending.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct PersonRows {
-    pub(crate) by_code: Table<CustomerCode, Person, 32>,
-    pub(crate) codes: Table<PersonKey, CustomerCode, 64>,
+    pub(crate) by_code: PackedTable<CustomerCode, Person>,
+    pub(crate) codes: PackedTable<PersonKey, CustomerCode>,
     /// The spending of each person and each unverified subscriber.
-    pub(crate) spending: Table<CustomerCode, Spending, 64>,
+    pub(crate) spending: PackedTable<CustomerCode, Spending>,
     /// The number of persons with a number, indexed by [`Tier`].
     pub(crate) by_tier: [u64; 3],
     /// The number of unverified subscribers.
@@ -125,7 +126,7 @@ pub(crate) struct PersonRows {
     pub(crate) chosen_limits: Table<AccountId, (bool, bool), 64>,
     /// The recent log times at which the spending limits were enabled and disabled, alternately.
     pub(crate) switched_at: Vec<LogTime>,
-    pub(crate) by_national_code: Table<NationalCode, CustomerCode, 64>,
+    pub(crate) by_national_code: PackedTable<NationalCode, CustomerCode>,
     pub(crate) national_key: Option<NationalKey>,
     /// The first person who may lack the national code for that key.
     pub(crate) uncoded_from: Option<CustomerCode>,
@@ -225,6 +226,8 @@ pub enum IdentityFinding {
 pub struct Person {
     /// The customer code (客户识别编码) of all the person's numbers.
     pub code: CustomerCode,
+    /// Whether the document's grace period has ended, so that [`Tier::Anonymous`] applies.
+    pub is_lapsed: bool,
     /// The name and the document of the latest check.
     pub identity: Identity,
     /// The person's numbers in this province, in the order of their verification.
@@ -235,8 +238,6 @@ pub struct Person {
     pub checked_in_person_at: Option<LogTime>,
     /// The tier that applies while the document is valid.
     pub granted: Tier,
-    /// Whether the document's grace period has ended, so that [`Tier::Anonymous`] applies.
-    pub is_lapsed: bool,
     /// Log time since which the person has no open account.
     pub closed_at: Option<LogTime>,
     /// The day up to which the notices of expiry are sent or skipped.
@@ -245,6 +246,15 @@ pub struct Person {
     pub(crate) review_at: Option<LogTime>,
     /// The officers who were granted access to the name and the ID number, each with its end.
     pub(crate) readers: Vec<(StaffName, LogTime)>,
+}
+
+/// The first fields of a [`Person`] and of its identity, which every payment reads.
+#[derive(Debug, Clone, Copy, Deserialize)]
+pub(crate) struct PersonHead {
+    _code: CustomerCode,
+    pub(crate) is_lapsed: bool,
+    pub(crate) key: PersonKey,
+    pub(crate) national_code: Option<NationalCode>,
 }
 
 impl Person {

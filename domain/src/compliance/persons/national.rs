@@ -14,7 +14,7 @@ pub(crate) fn set_key(state: &mut State, key: &NationalKey) -> Outcome {
         state.entry.digest.feed(key);
         let rows = &mut state.compliance.persons;
         rows.national_key = Some(key.clone());
-        rows.uncoded_from = rows.by_code.first().map(|(code, _)| *code);
+        rows.uncoded_from = rows.by_code.first_key();
     }
     Outcome::Done
 }
@@ -39,15 +39,17 @@ pub(crate) fn assign_codes(state: &mut State, command: &AssignNationalCodes) -> 
         let Some(code) = next.map(|person| person.code) else { break };
         let following = state.uncoded_persons().nth(1).map(|person| person.code);
         let rows = &mut state.compliance.persons;
-        let identity = &mut rows.by_code.get_mut(&code).expect("just found").identity;
+        let mut person = rows.by_code.get(&code).expect("just found");
+        let identity = &mut person.identity;
         if let Some(old) = identity.national_code.take() {
             rows.by_national_code.remove(&old);
         }
         // A person whose code another one has keeps the provincial code.
-        if rows.by_national_code.get(&national).is_none() {
+        if !rows.by_national_code.contains(&national) {
             identity.national_code = Some(national);
-            rows.by_national_code.insert(national, code);
+            rows.by_national_code.insert(national, &code);
         }
+        rows.by_code.insert(code, &person);
         rows.uncoded_from = following;
     }
     Outcome::Done
@@ -61,7 +63,7 @@ impl State {
     }
 
     /// Returns the persons whose national codes are still to be assigned.
-    pub fn uncoded_persons(&self) -> impl Iterator<Item = &Person> {
+    pub fn uncoded_persons(&self) -> impl Iterator<Item = Person> {
         let rows = &self.compliance.persons;
         rows.uncoded_from.into_iter().flat_map(|first| rows.by_code.iter_from(first)).map(|(_, person)| person)
     }
@@ -69,7 +71,7 @@ impl State {
     /// Returns the code to show for a customer: the national one if there is one.
     #[must_use]
     pub fn public_code(&self, code: CustomerCode) -> PublicCode {
-        let national = self.person_with_code(code).and_then(|person| person.identity.national_code);
+        let national = self.person_head(code).and_then(|person| person.national_code);
         national.map_or(PublicCode::Provincial(code), PublicCode::National)
     }
 
@@ -78,7 +80,7 @@ impl State {
     pub fn provincial_code(&self, code: PublicCode) -> Option<CustomerCode> {
         match code {
             PublicCode::Provincial(code) => Some(code),
-            PublicCode::National(code) => self.compliance.persons.by_national_code.get(&code).copied(),
+            PublicCode::National(code) => self.compliance.persons.by_national_code.get(&code),
         }
     }
 }

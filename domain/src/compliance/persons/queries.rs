@@ -4,26 +4,31 @@ use crate::accounts::{Attempt, Tier, attempts};
 use crate::base::ids::{CustomerCode, Msisdn};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
+use crate::compliance::persons::PersonHead;
 use crate::compliance::persons::{Person, PersonKey, Spending, SpendingLimit};
 use crate::state::State;
 
 impl State {
     /// Returns the person with this key, unless the person was erased.
     #[must_use]
-    pub fn person(&self, key: PersonKey) -> Option<&Person> {
-        self.person_with_code(*self.compliance.persons.codes.get(&key)?)
+    pub fn person(&self, key: PersonKey) -> Option<Person> {
+        self.person_with_code(self.compliance.persons.codes.get(&key)?)
     }
 
     /// Returns the person with this customer code; `None` for the code of an unverified subscriber.
     #[must_use]
-    pub fn person_with_code(&self, code: CustomerCode) -> Option<&Person> {
+    pub fn person_with_code(&self, code: CustomerCode) -> Option<Person> {
         self.compliance.persons.by_code.get(&code)
     }
 
     /// Returns the key of the person with this customer code.
     #[must_use]
     pub fn person_by_code(&self, code: CustomerCode) -> Option<PersonKey> {
-        Some(self.person_with_code(code)?.identity.key)
+        Some(self.person_head(code)?.key)
+    }
+
+    pub(crate) fn person_head(&self, code: CustomerCode) -> Option<PersonHead> {
+        self.compliance.persons.by_code.get_prefix(&code)
     }
 
     /// Returns the key of the person for whom a number is verified.
@@ -35,7 +40,7 @@ impl State {
     /// Returns a person's numbers in this province; at most 20.
     #[must_use]
     pub fn numbers_of(&self, key: PersonKey) -> Vec<Msisdn> {
-        self.person(key).map(|person| person.numbers.clone()).unwrap_or_default()
+        self.person(key).map(|person| person.numbers).unwrap_or_default()
     }
 
     /// Returns the number of unverified subscribers, including those whose accounts are all closed.
@@ -58,8 +63,7 @@ impl State {
             return None;
         }
         let is_yearly = tier != Tier::Anonymous;
-        let used =
-            |row: &Spending| if is_yearly { row.of_year(Spending::year_of(today)) } else { row.of_lowest_tier() };
+        let used = |row: Spending| if is_yearly { row.of_year(Spending::year_of(today)) } else { row.of_lowest_tier() };
         Some(SpendingLimit {
             limit: [policy.anonymous_total, policy.basic_yearly, policy.full_yearly][tier as usize],
             used: self.compliance.persons.spending.get(&code).map_or(Money::ZERO, used),

@@ -36,14 +36,14 @@ pub(crate) fn on_policy_changed(state: &mut State, old: &CompliancePolicy) {
             *switches = switches.split_off(2);
         }
     }
-    if let Some(first) = state.compliance.persons.by_code.first().map(|(code, _)| *code).filter(|_| is_changed) {
+    if let Some(first) = state.compliance.persons.by_code.first_key().filter(|_| is_changed) {
         state.timers.insert(Timer::new(state.now, TimerKind::PersonScan(first)), ());
     }
 }
 
 pub(crate) fn on_scan_timer(state: &mut State, timer: Timer, first: CustomerCode) {
     state.timers.remove(&timer);
-    let codes = state.compliance.persons.by_code.iter_from(first).map(|(code, _)| *code);
+    let codes = state.compliance.persons.by_code.iter_from(first).map(|(code, _)| code);
     let page: Vec<_> = codes.take(SCAN_PAGE + 1).collect();
     for (at, code) in page.into_iter().enumerate() {
         if at == SCAN_PAGE || !state.entry.has_capacity() {

@@ -49,14 +49,15 @@ pub(crate) fn store(state: &mut State, mut person: Person) {
 
     let lapses_on = person.lapses_on(policy);
     let was_lapsed = std::mem::replace(&mut person.is_lapsed, lapses_on.is_some_and(|day| day <= today));
-    if let Some(spending) = state.compliance.persons.spending.get_mut(&person.code) {
+    if let Some(mut spending) = state.compliance.persons.spending.get(&person.code) {
         // The spending under a higher tier would use up the limit of the lowest one, and so lock the balance.
         if !person.is_lapsed || person.granted == Tier::Anonymous {
             spending.lapse = None;
         } else if !was_lapsed {
             spending.lapse = Some((now, Money::ZERO));
         }
-        state.entry.digest.feed(&*spending);
+        state.entry.digest.feed(&spending);
+        state.compliance.persons.spending.insert(person.code, &spending);
     }
     let notices = notice_days(&person, policy);
     let is_daytime = state.service_policy().in_service_hours(now) == now;
@@ -89,11 +90,11 @@ pub(crate) fn store(state: &mut State, mut person: Person) {
     state.entry.digest.feed(&person);
     let rows = &mut state.compliance.persons;
     rows.by_tier[person.tier() as usize] += u64::from(!person.numbers.is_empty());
-    rows.codes.insert(person.identity.key, person.code);
+    rows.codes.insert(person.identity.key, &person.code);
     if let Some(national) = person.identity.national_code {
-        rows.by_national_code.insert(national, person.code);
+        rows.by_national_code.insert(national, &person.code);
     }
-    rows.by_code.insert(person.code, person);
+    rows.by_code.insert(person.code, &person);
 }
 
 fn notice_days(person: &Person, policy: &PersonPolicy) -> Vec<BusinessDay> {

@@ -188,7 +188,7 @@ fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
         tables.unverified -= 1;
         if let Some(own) = tables.spending.remove(&old_code) {
             let sum = tables.spending.get(&code).map_or(own, |row| row.plus(own));
-            tables.spending.insert(code, sum);
+            tables.spending.insert(code, &sum);
         }
     }
     let mut person = rows::take(state, code).unwrap_or_else(|| Person {

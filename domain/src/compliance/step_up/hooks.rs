@@ -36,6 +36,7 @@ pub(crate) fn check_debit(state: &State, facts: &DebitFacts, factors: Factors) -
         return Ok(());
     }
     let row = state.compliance.step_up.activity.get(&facts.msisdn);
+    let row = row.as_ref();
     let total = row.filter(|row| is_of_day(row, now)).map_or(Money::ZERO, |row| row.total) + amount;
     let exceeds = |value: Money, limit: Option<Money>| policy.enabled && limit.is_some_and(|limit| value > limit);
     if exceeds(amount, policy.counter_above) || exceeds(total, policy.counter_above_daily) {
@@ -82,8 +83,8 @@ pub(crate) fn count_debit(state: &mut State, &DebitFacts { msisdn, amount, .. }:
     seed.feed(&(state.compliance.step_up.code_seed, msisdn, amount, now));
     state.compliance.step_up.code_seed = seed.finish();
     let new = || Activity { since: now, total: Money::ZERO, recent: Vec::new() };
-    let row = state.compliance.step_up.activity.get_or_insert_with(msisdn, new);
-    if !is_of_day(row, now) {
+    let mut row = state.compliance.step_up.activity.get(&msisdn).unwrap_or_else(new);
+    if !is_of_day(&row, now) {
         (row.since, row.total) = (now, Money::ZERO);
     }
     row.total += amount;
@@ -93,33 +94,35 @@ pub(crate) fn count_debit(state: &mut State, &DebitFacts { msisdn, amount, .. }:
         row.recent.push((now, amount));
     }
     state.entry.digest.feed(&(msisdn, row.total, row.recent.len()));
+    state.compliance.step_up.activity.insert(msisdn, &row);
 }
 
 /// Takes back `amount` of a debit that was accepted at `at`. The debit leaves the window only if that is all of it.
 pub(crate) fn uncount_debit(state: &mut State, msisdn: Msisdn, amount: Money, at: LogTime) {
-    let Some(row) = state.compliance.step_up.activity.get_mut(&msisdn) else { return };
+    let Some(mut row) = state.compliance.step_up.activity.get(&msisdn) else { return };
     // A debit from before the rule was enabled is not part of the total.
-    if at >= row.since && is_of_day(row, at) {
+    if at >= row.since && is_of_day(&row, at) {
         row.total -= amount.min(row.total);
     }
     if let Some(position) = row.recent.iter().position(|debit| *debit == (at, amount)) {
         row.recent.remove(position);
     }
     state.entry.digest.feed(&(msisdn, row.total, row.recent.len()));
+    state.compliance.step_up.activity.insert(msisdn, &row);
 }
 
 /// Removes the counts of a subscriber who leaves a number, or moves them to the subscriber's `next` number.
 pub(crate) fn leave_number(state: &mut State, msisdn: Msisdn, next: Option<Msisdn>) {
     let activity = &mut state.compliance.step_up.activity;
     if let Some((next, row)) = next.zip(activity.remove(&msisdn)) {
-        activity.insert(next, row);
+        activity.insert(next, &row);
     }
 }
 
 /// Checks that every row belongs to a subscriber, and that its total is not negative.
 pub(crate) fn check_activity(state: &State) -> Result<(), String> {
     let mut rows = state.compliance.step_up.activity.iter();
-    match rows.find(|(msisdn, row)| state.subscriber(**msisdn).is_none() || row.total.is_negative()) {
+    match rows.find(|(msisdn, row)| state.subscriber(*msisdn).is_none() || row.total.is_negative()) {
         Some((msisdn, row)) => Err(format!("{msisdn} has the day total {}, or no subscriber", row.total)),
         None => Ok(()),
     }

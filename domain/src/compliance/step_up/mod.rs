@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::Msisdn;
 use crate::base::money::Money;
+use crate::base::packed_table::PackedTable;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
-use crate::base::table::Table;
 use crate::base::time::LogTime;
 
 policy_section! {
@@ -95,7 +95,7 @@ struct Activity {
 /// The counted debits, with at most one row per subscriber. Nothing is counted while both rules are disabled.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct StepUpRows {
-    activity: Table<Msisdn, Activity, 64>,
+    activity: PackedTable<Msisdn, Activity>,
     /// A running digest of all counted debits. Step-up codes depend on it, so an old copy of the state cannot give them.
     pub(crate) code_seed: u128,
 }

@@ -99,7 +99,7 @@ pub(crate) fn migrate_wallets(state: &mut State, command: &MigrateWallets) -> Re
 }
 
 fn migrate(state: &mut State, account: AccountId) {
-    state.rails.links.insert(account, Link { source: FundingSource::Upp, open_calls: 0 });
+    state.rails.links.insert(account, &Link { source: FundingSource::Upp, open_calls: 0 });
     movement::record_change(state, account, AccountChange::MovedToUpp);
     movement::schedule_sweep(state, account, state.now);
     let balance = state.account(account).expect("the rule has looked up the account").available;

@@ -28,8 +28,8 @@ impl Home {
 
 fn card_of(state: &State, id: AccountId) -> Result<Card, Refusal> {
     let account = state.account(id).ok_or(Refusal::AccountNotFound)?;
-    match state.link(account.id).map(|link| &link.source) {
-        Some(FundingSource::Card(card)) => Ok((**card).clone()),
+    match state.link(account.id).map(|link| link.source) {
+        Some(FundingSource::Card(card)) => Ok(*card),
         _ => Err(Refusal::AccountKindUnsupported),
     }
 }

@@ -23,7 +23,7 @@ impl Home {
         msisdn: Msisdn,
         end: &IdDocumentEnd,
     ) -> Result<IdDocumentCheck, RequestError> {
-        let read = |state: &State| Some(state.person(state.person_of(msisdn)?)?.identity.clone());
+        let read = |state: &State| Some(state.person(state.person_of(msisdn)?)?.identity);
         let Some(identity) = self.context.replica.read_linearizable(read).await? else {
             return Ok(IdDocumentCheck::Differs);
         };

@@ -34,8 +34,7 @@ pub(super) async fn store_key(context: &Context, bytes: [u8; 32]) -> Result<(), 
 pub(super) async fn run(context: Context) {
     let mut changes = Changes::of(&context);
     loop {
-        let read =
-            |state: &State| state.uncoded_persons().take(PAGE_PERSONS).map(|person| person.identity.clone()).collect();
+        let read = |state: &State| state.uncoded_persons().take(PAGE_PERSONS).map(|person| person.identity).collect();
         let page: Vec<Identity> = context.replica.read(read);
         if page.is_empty() {
             changes.next().await;

@@ -8,8 +8,11 @@ use mpss_client::{InstallCa, KeyVersions, NodeKeys};
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::RequestError;
 use mpss_domain::Command;
+use mpss_domain::CustomerCode;
 use mpss_domain::command::{ClaimPayee, CustomerChange, Reencrypt};
+use mpss_domain::machine::reencrypt::SecretLocation;
 use mpss_domain::staff::{ApprovalStatus, Permission};
+use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::fingerprints;
 use serde::Serialize;
@@ -90,7 +93,7 @@ async fn install(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 /// The result of one re-encryption request.
 #[derive(Default, Serialize, ToSchema)]
 struct ReencryptionResult {
-    /// Number of values examined. If none was re-encrypted, this covers all values at one point in time.
+    /// Number of values examined.
     seen: usize,
     /// Number of values that were re-encrypted because they had another key version.
     reencrypted: usize,
@@ -98,6 +101,10 @@ struct ReencryptionResult {
     unreadable: usize,
     /// Number of SP keys and bank accounts that await approval and are not in the vault yet.
     waiting: usize,
+    /// The cursor of the next request, while persons remain. Without it, repeat a request that had no cursor until it
+    /// re-encrypts nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_cursor: Option<String>,
 }
 
 /// Returns `true` if a command that needs a checker carries a value encrypted with the vault key.
@@ -117,11 +124,18 @@ fn has_encrypted_value(command: &Command) -> bool {
 /// Re-encrypt the next batch of vault values with the active key.
 #[utoipa::path(
     post, path = "/v1/cluster/reencrypt", tag = "operation", operation_id = "reencrypt_vault",
+    params((
+        "cursor" = Option<String>, Query, description = "`next_cursor` of the previous response",
+        pattern = "^[0-9]{13}$", example = "4400000000012",
+    )),
     responses((status = 200, description = "The batch is re-encrypted", body = ReencryptionResult)),
 )]
 async fn reencrypt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
-    let ((), context) = (call.no_body()?, &api.context);
+    call.no_body()?;
+    let context = &api.context;
+    let cursor: Option<CustomerCode> =
+        call.query(&["cursor"])?.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
     let (cipher, random) = (context.pins.clone().ok_or(ErrorCode::VaultNotConfigured)?, context.env.random.clone());
     let state = context.replica.read_linearizable(Clone::clone).await.map_err(RequestError::from)?;
     let work = move || {
@@ -130,13 +144,19 @@ async fn reencrypt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
         });
         let (mut result, mut values) =
             (ReencryptionResult { waiting: waiting.count(), ..ReencryptionResult::default() }, Vec::new());
-        for (slot, old) in state.encrypted_values() {
-            if values.len() == PAGE {
+        let remaining: Box<dyn Iterator<Item = _>> = match cursor {
+            Some(first) => Box::new(state.person_keys_from(first)),
+            None => Box::new(state.encrypted_values()),
+        };
+        for (slot, old) in remaining {
+            let person = if let SecretLocation::Person(key) = slot { Some(key) } else { None };
+            if values.len() == PAGE || person.is_some() && result.seen >= PAGE {
+                result.next_cursor = person.and_then(|key| state.person(key)).map(|person| person.code.to_string());
                 break;
             }
             result.seen += 1;
-            match cipher.reencrypt(&slot, old, &*random) {
-                Ok(new) => values.extend(new.map(|new| (slot, old.to_vec(), new))),
+            match cipher.reencrypt(&slot, &old, &*random) {
+                Ok(new) => values.extend(new.map(|new| (slot, old, new))),
                 Err(_) => result.unreadable += 1,
             }
         }

@@ -47,7 +47,7 @@ async fn request_access(State(api): State<ApiState>, call: ApiRequest) -> Handle
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let code = super::search::customer_in_path(&api, &call).await?;
-    let read = |state: &mpss_domain::State| Some((state.person_with_code(code)?.clone(), state.now()));
+    let read = |state: &mpss_domain::State| Some((state.person_with_code(code)?, state.now()));
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     let (person, now) = found.ok_or(ErrorCode::SubscriberNotFound)?;
     if !person.is_readable_by(call.staff()?.name, now.max(api.wall_time())) {

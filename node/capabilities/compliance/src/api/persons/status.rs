@@ -83,7 +83,7 @@ fn status(
     Some(PersonStatusResponse {
         customer_code: state.public_code(code).to_string(),
         tier: tier.into(),
-        person: state.person_with_code(code).map(|person| describe(api, person, policy, today, own)),
+        person: state.person_with_code(code).map(|person| describe(api, &person, policy, today, own)),
         spending: state.spending_limit(code, tier, today).map(|spending| PersonSpendingInfo {
             period: if spending.is_yearly { SpendingPeriod::Year } else { SpendingPeriod::Total },
             limit: spending.limit.into(),

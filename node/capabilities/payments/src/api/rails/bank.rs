@@ -168,7 +168,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let id: BindingId = call.id()?;
     let bank = call.caller.bank_name();
     let read =
-        |state: &ProvinceState| state.binding_at(bank, id).map(|binding| BindingResponse::new(binding, state.index()));
+        |state: &ProvinceState| state.binding_at(bank, id).map(|binding| BindingResponse::new(&binding, state.index()));
     let found = api.context.replica.read_linearizable(read).await.map_err(RequestError::from)?;
     Ok(response::found(&found.ok_or_else(|| Problem::refused(Refusal::BindingNotFound).for_path_resource())?))
 }

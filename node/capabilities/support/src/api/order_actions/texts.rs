@@ -10,7 +10,7 @@ use mpss_values::{OrderActionKind, Yuan};
 pub(super) fn account(state: &State, order: OrderId, payment: PaymentId) -> Option<Bilingual> {
     // Another province may have named the payment.
     let account = state.payment(payment).filter(|payment| payment.order == Some(order))?.account?;
-    Some(match state.link(account).map(|link| &link.source) {
+    Some(match state.link(account).map(|link| link.source) {
         Some(FundingSource::Card(card)) => {
             Bilingual::new(format!("尾号 {} 的银行卡", card.last_four), format!("card ****{}", card.last_four))
         }

@@ -101,7 +101,7 @@ fn describe_account(
     wanted: Money,
     now: LogTime,
 ) -> AccountOverview {
-    let (today, source) = (now.business_day(), state.link(account.id).map(|link| &link.source));
+    let (today, source) = (now.business_day(), state.link(account.id).map(|link| link.source));
     let (per_payment, daily) = state.limits_of(account);
     let (frozen_by, name, frozen_until) = match account.status {
         AccountStatus::Frozen { until } => {
@@ -118,7 +118,7 @@ fn describe_account(
         kind: account.kind.into(),
         status: account.status.into(),
         is_default: account.kind == subscriber.default_kind,
-        card_last_four: if let Some(FundingSource::Card(card)) = source { Some(card.last_four.clone()) } else { None },
+        card_last_four: if let Some(FundingSource::Card(card)) = &source { Some(card.last_four.clone()) } else { None },
         balance: source.is_none().then(|| account.available.into()),
         held: source.is_none().then(|| account.held.into()),
         per_payment_limit: per_payment.into(),

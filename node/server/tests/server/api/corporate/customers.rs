@@ -121,7 +121,7 @@ async fn replaced_mandate_is_checked_in_full_and_both_accounts_are_reencrypted()
     let stored = || -> Vec<(SecretLocation, Vec<u8>)> {
         let state = context.replica.view();
         let mandates = state.encrypted_values().filter(|(at, _)| matches!(at, SecretLocation::Mandate(..)));
-        mandates.map(|(at, bytes)| (at, bytes.to_vec())).collect()
+        mandates.collect()
     };
     let renewed = [SECOND_ACCOUNT, FIRST_ACCOUNT]
         .map(|number| vault.encrypt_bank_account(NAME, number, &*context.env.random).as_bytes().to_vec());
