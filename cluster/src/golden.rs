@@ -68,7 +68,7 @@ fn commands() -> Vec<CommandEnvelope> {
                 kind: AccountKind::StoredValue,
                 tier: Tier::Basic,
                 language: Language::Chinese,
-                verifier: PasswordVerifier { pepper: 1, salt: [2; 16], tag: [3; 32] },
+                verifier: PasswordVerifier { pepper: 1, salt: [2; 16], tag: [3; 32], legacy: None },
                 password_check,
                 per_payment_limit: Some(Money::fen(10_000)),
                 daily_limit: None,

@@ -170,7 +170,7 @@ fn open_accounts(machine: &mut Machine, accounts: usize) -> Vec<AccountId> {
                 kind: AccountKind::StoredValue,
                 tier: Tier::Basic,
                 language: Language::Chinese,
-                verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] },
+                verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32], legacy: None },
                 password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
                 per_payment_limit: None,
                 daily_limit: None,

@@ -33,6 +33,7 @@ pub mod fulfilment;
 pub mod jobs;
 pub mod ledger;
 pub mod machine;
+pub mod migration;
 pub mod nation;
 pub mod number_plan;
 pub mod orders;

@@ -65,10 +65,22 @@ pub fn verify<'a>(
     to: Point,
     on_progress: &'a mut OnProgress<'_>,
 ) -> BoxFuture<'a, Result<BackupPosition, BackupError>> {
+    Box::pin(async move { Ok(rebuild(from, to, on_progress).await?.0) })
+}
+
+/// Like [`verify`], and also returns the state at `to`.
+///
+/// # Errors
+/// Those of [`verify`].
+pub fn rebuild<'a>(
+    from: &'a Arc<dyn Disk>,
+    to: Point,
+    on_progress: &'a mut OnProgress<'_>,
+) -> BoxFuture<'a, Result<(BackupPosition, Box<mpss_domain::State>), BackupError>> {
     Box::pin(async move {
         let source = source::Source::open(from, on_progress).await?;
         let (replay, _) = inspection::approve(&source, to, Tolerance::Nothing, on_progress).await?;
-        Ok(replay.position())
+        Ok((replay.position(), replay.state))
     })
 }
 

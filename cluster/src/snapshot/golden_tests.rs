@@ -58,7 +58,7 @@ fn sample_state() -> State {
             kind: AccountKind::StoredValue,
             tier: Tier::Basic,
             language: Language::Chinese,
-            verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] },
+            verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32], legacy: None },
             password_check: RIGHT,
             per_payment_limit: None,
             daily_limit: Some(Money::yuan(1_000)),

@@ -249,7 +249,7 @@ pub fn open_account(number: u64) -> CommandEnvelope {
         kind: AccountKind::StoredValue,
         tier: Tier::Basic,
         language: Language::Chinese,
-        verifier: PasswordVerifier { pepper: 1, salt: [1; 16], tag: [2; 32] },
+        verifier: PasswordVerifier { pepper: 1, salt: [1; 16], tag: [2; 32], legacy: None },
         password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
         per_payment_limit: None,
         daily_limit: None,

@@ -8,6 +8,7 @@ pub(crate) mod change_account;
 pub(crate) mod close_account;
 pub(crate) mod default_account;
 pub(crate) mod freeze_account;
+pub(crate) mod legacy_password;
 pub mod lines;
 pub(crate) mod movement;
 pub(crate) mod open_account;

@@ -164,6 +164,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     let today = state.now.business_day();
     let cash = movement.cash_flow();
     let untraced = movement.untraced_flow(state);
+    let is_opening_balance = movement.against == LedgerAccount::Migration;
     let account = state.accounts.by_id.at_mut(account);
     let id = account.id;
     let change = step(account, &movement, today);
@@ -205,7 +206,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
         schedule_sweep(state, id, state.now);
     }
     // The pre-debit step raises the alerts of debits and holds.
-    if matches!(movement.step, Step::Credit | Step::PayBack | Step::PayOut) {
+    if matches!(movement.step, Step::Credit | Step::PayBack | Step::PayOut) && !is_opening_balance {
         blocklist::hooks::alert_account(state, id);
     }
     balance

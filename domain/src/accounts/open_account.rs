@@ -113,8 +113,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     // All checks have passed; nothing below may fail.
     let id: AccountId = state.ids.issue(state.now, state.province);
     if known.is_none() {
-        register(state, opening);
-        state.compliance.persons.unverified += 1;
+        register(state, msisdn, tier, language, &opening.verifier, kind);
     }
     // The new account may replace the only one that records the subscriber's choice.
     if !state.allows_password_free(msisdn) {
@@ -126,26 +125,13 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     if !has_default {
         subscriber.default_kind = kind;
     }
-    subscriber.accounts[kind as usize] = Some(id);
     (subscriber.tier, subscriber.language) = (tier, language);
-    let account = Account {
-        id,
-        msisdn,
-        kind,
-        status: AccountStatus::Active,
-        available: Money::ZERO,
-        held: Money::ZERO,
-        per_payment_limit: per_payment,
-        daily_limit: daily,
-        used: used.0,
-        used_day: used.1,
-        open_orders: 0,
-        opened_at: state.now,
-        last_record: None,
-    };
-    state.accounts.by_id.insert(id, account);
+    let opened_at = state.now;
+    insert_account(
+        state,
+        NewAccount { id, msisdn, kind, per_payment_limit: per_payment, daily_limit: daily, used, opened_at },
+    );
     persons::rows::on_limits_chosen(state, id, opening.per_payment_limit, opening.daily_limit);
-    movement::record_change(state, id, AccountChange::Opened);
     automatic_limits::assess::on_account_opened(state, msisdn);
     let limits = state.limits_of(state.account(id).expect("just inserted"));
     sms::notify::notify(state, msisdn, SmsContent::AccountOpened { kind, limits });
@@ -157,29 +143,73 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     Ok(id)
 }
 
-/// Creates the subscriber, with a customer code and the payment password.
-fn register(state: &mut State, opening: &OpenAccount) {
+/// The fields in which new accounts differ.
+#[derive(Clone, Copy)]
+pub(crate) struct NewAccount {
+    pub(crate) id: AccountId,
+    pub(crate) msisdn: Msisdn,
+    pub(crate) kind: AccountKind,
+    pub(crate) per_payment_limit: Money,
+    pub(crate) daily_limit: Money,
+    /// The amount that counts against the daily limit, and its day.
+    pub(crate) used: (Money, BusinessDay),
+    pub(crate) opened_at: LogTime,
+}
+
+/// Gives a registered subscriber an active, empty account, and records its opening.
+pub(crate) fn insert_account(state: &mut State, new: NewAccount) {
+    let NewAccount { id, msisdn, kind, per_payment_limit, daily_limit, used, opened_at } = new;
+    state.accounts.subscribers.get_mut(&msisdn).expect("registered").accounts[kind as usize] = Some(id);
+    let account = Account {
+        id,
+        msisdn,
+        kind,
+        status: AccountStatus::Active,
+        available: Money::ZERO,
+        held: Money::ZERO,
+        per_payment_limit,
+        daily_limit,
+        used: used.0,
+        used_day: used.1,
+        open_orders: 0,
+        opened_at,
+        last_record: None,
+    };
+    state.accounts.by_id.insert(id, account);
+    movement::record_change(state, id, AccountChange::Opened);
+}
+
+/// Creates an unverified subscriber, with a customer code and the payment password.
+pub(crate) fn register(
+    state: &mut State,
+    msisdn: Msisdn,
+    tier: Tier,
+    language: Language,
+    verifier: &PasswordVerifier,
+    default_kind: AccountKind,
+) {
     let subscriber = Subscriber {
-        msisdn: opening.msisdn,
+        msisdn,
         customer_code: persons::rows::issue_code(state),
-        tier: opening.tier,
-        language: opening.language,
+        tier,
+        language,
         credential: Credential {
-            version: state.password_version(opening.msisdn),
-            verifier: opening.verifier.clone(),
+            version: state.password_version(msisdn),
+            verifier: verifier.clone(),
             failures: 0,
             failures_day: BusinessDay(0),
             locked_until: LogTime(0),
             owner_failures: 0,
             has_unproven_number: false,
             sign_outs: 0,
-            restricted_until: state.cooling_off_until(opening.msisdn).unwrap_or(LogTime(0)),
+            restricted_until: state.cooling_off_until(msisdn).unwrap_or(LogTime(0)),
             spent_while_restricted: Money::ZERO,
         },
         accounts: [None; 3],
-        default_kind: opening.kind,
+        default_kind,
     };
-    state.accounts.subscribers.insert(opening.msisdn, subscriber);
+    state.accounts.subscribers.insert(msisdn, subscriber);
+    state.compliance.persons.unverified += 1;
 }
 
 /// Returns a snapshot of the account as a command's outcome. The usage is normalised to today, so that the reply can be

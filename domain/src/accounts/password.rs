@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::money::Money;
+use crate::base::named_enum::named_enum;
 use crate::base::time::{BusinessDay, LogTime};
 
 /// The stored form of a payment password: `HMAC-SHA-256(pepper, domain ‖ subscriber ‖ salt ‖ password)`. The pepper is
@@ -16,6 +17,35 @@ pub struct PasswordVerifier {
     pub salt: [u8; 16],
     /// The HMAC-SHA-256 tag.
     pub tag: [u8; 32],
+    /// The old system's hash function, if the tag covers an imported hash in place of the password.
+    pub legacy: Option<Box<LegacyHashing>>,
+}
+
+named_enum! {
+    /// The way in which an old system has hashed a password's digits.
+    LegacyScheme {
+        /// MD5, with the salt first.
+        Md5SaltFirst "md5(salt+password)",
+        /// MD5, with the salt last.
+        Md5SaltLast "md5(password+salt)",
+        /// SHA-256, with the salt first.
+        Sha256SaltFirst "sha256(salt+password)",
+        /// SHA-256, with the salt last.
+        Sha256SaltLast "sha256(password+salt)",
+        /// SM3, with the salt first.
+        Sm3SaltFirst "sm3(salt+password)",
+        /// SM3, with the salt last.
+        Sm3SaltLast "sm3(password+salt)",
+    }
+}
+
+/// The parameters of an imported password hash. The hash itself is not stored.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LegacyHashing {
+    /// The hash function, and the position of the salt.
+    pub scheme: LegacyScheme,
+    /// The old system's salt; may be empty.
+    pub salt: Box<[u8]>,
 }
 
 impl std::fmt::Debug for PasswordVerifier {

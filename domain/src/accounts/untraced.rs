@@ -37,6 +37,14 @@ impl UntracedFlow {
     }
 }
 
+/// Sets the shares of an imported balance. Its money that is not cash has an unknown source.
+pub(crate) fn set_opening_shares(state: &mut State, wallet: AccountId, balance: Money, cash: Money) {
+    if cash < balance {
+        CashFlow::OtherMoney.apply(state, wallet, cash, balance);
+        UntracedFlow::Received.apply(state, wallet, cash, balance);
+    }
+}
+
 /// Returns the untraced part of a withdrawal of `amount`, in fen.
 pub(super) fn part_of(state: &State, wallet: &Account, amount: Money) -> Money {
     let present = state.accounts.untraced.get(&wallet.id).map_or(Money::ZERO, |row| row.present);

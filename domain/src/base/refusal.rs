@@ -165,6 +165,18 @@ refusals! {
     /// A province that is to be removed may still have money in flight.
     ProvinceNotCleared = 9092 "province_not_cleared" retry "该省尚未完成断开当日的日终轧账，请在轧账后再办理退网"
         "The province has not certified the day of its disconnection. Remove it after that close.";
+    /// The files of an import have an error, or differ from their manifest.
+    ImportInvalid = 9100 "import_invalid" never "迁入文件有误，未导入任何数据"
+        "The files have an error, or their cut-off is in the future. Run `mpss import --check`.";
+    /// Only one import runs at a time.
+    ImportRunning = 9101 "import_running" never "另一批数据正在迁入，请先完成或取消"
+        "Another import is running. Finish or cancel it first.";
+    /// The import is unknown, finished or cancelled.
+    ImportNotRunning = 9102 "import_not_running" never "该批迁入不存在、已完成或已取消"
+        "No import with this number is running.";
+    /// A page is not the next one of the approved files, or the keys of their SPs are not approved.
+    ImportNotApproved = 9103 "import_not_approved" never "该页不是已复核文件的下一页，或商户密钥尚未复核"
+        "The page is not the next one of the approved files, or the SPs' keys await their checker.";
 
     // The log and snapshots encode a refusal by its position: add new ones at the end.
 

@@ -127,6 +127,7 @@ movements! {
     GrantedRefund "Refund that a checker, a dispute or the cancellation of a draw grants" [];
     Consolidation "Move of a former owner's balance from a UPP wallet to the wallet that the owner can claim" [];
     Correction "Correction after a reconciliation, a restore or a lowered phone bill" [];
+    OpeningBalance "Balance that an approved import brings from the old system" [];
     Bookkeeping "Fee, share, bonus, reserve, netting, receipt or journal entry" [];
     Inquiry "Call that moves no money: a mandate, or the check of a recharge card" [];
 }
@@ -146,6 +147,7 @@ impl Permit {
     pub(crate) const GRANTED_REFUND: Self = Self::unconditional(MovementKind::GrantedRefund);
     pub(crate) const CONSOLIDATION: Self = Self::unconditional(MovementKind::Consolidation);
     pub(crate) const CORRECTION: Self = Self::unconditional(MovementKind::Correction);
+    pub(crate) const OPENING_BALANCE: Self = Self::unconditional(MovementKind::OpeningBalance);
     pub(crate) const BOOKKEEPING: Self = Self::unconditional(MovementKind::Bookkeeping);
     pub(crate) const INQUIRY: Self = Self::unconditional(MovementKind::Inquiry);
 

@@ -83,6 +83,8 @@ pub enum LedgerAccount {
     BonusExpense,
     /// 待付认领款: claimed balances that are owed to their owners.
     ClaimsPayable,
+    /// 迁移待收款: imported balances whose money the old system has not paid into custody yet.
+    Migration,
 }
 
 impl LedgerAccount {
@@ -136,6 +138,7 @@ impl std::fmt::Display for LedgerAccount {
             Self::CorporateBonus(payer) => write!(f, "corporate_bonus:{payer}"),
             Self::BonusExpense => f.write_str("bonus_expense"),
             Self::ClaimsPayable => f.write_str("claims_payable"),
+            Self::Migration => f.write_str("migration"),
         }
     }
 }

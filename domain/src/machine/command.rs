@@ -42,6 +42,7 @@ pub use crate::accounts::change_account::ChangeAccount;
 pub use crate::accounts::close_account::CloseAccount;
 pub use crate::accounts::default_account::SetDefaultAccount;
 pub use crate::accounts::freeze_account::{FreezeAccount, UnfreezeAccount};
+pub use crate::accounts::legacy_password::ReplaceLegacyPassword;
 pub use crate::accounts::lines::events::{LineEvent, RecordLineEvent};
 pub use crate::accounts::open_account::OpenAccount;
 pub use crate::accounts::opening_code::OpenAccountByCode;
@@ -109,6 +110,7 @@ pub use crate::machine::acknowledge::AcknowledgeEffects;
 pub use crate::machine::compare_digest::CompareDigest;
 pub use crate::machine::raise_version::RaiseVersion;
 pub use crate::machine::reencrypt::Reencrypt;
+pub use crate::migration::imports::{ApplyImportPage, ApproveImportKeys, CancelImport, StartImport};
 pub use crate::nation::PublicationPage;
 pub use crate::nation::custody::AdoptCustodyAccount;
 pub use crate::nation::reports::{RecordReport, RemoveProvince};
@@ -463,6 +465,11 @@ commands! {
     plain Quarantine(Box<Quarantine>) => crate::quarantine::rules::quarantine;
     staff ReleaseQuarantine(ReleaseQuarantine) => crate::quarantine::rules::release;
     staff OpenProvince(OpenProvince) => restore::gate::open;
+    staff StartImport(Box<StartImport>) => crate::migration::imports::start_import;
+    staff ApproveImportKeys(ApproveImportKeys) => crate::migration::imports::approve_keys;
+    staff ApplyImportPage(Box<ApplyImportPage>) => crate::migration::imports::apply_page;
+    staff CancelImport(CancelImport) => crate::migration::imports::cancel_import;
+    plain ReplaceLegacyPassword(Box<ReplaceLegacyPassword>) => accounts::legacy_password::replace;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

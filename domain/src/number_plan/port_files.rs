@@ -115,7 +115,7 @@ impl State {
     }
 }
 
-fn is_port_outdated(state: &State, line: &PortedNumber) -> bool {
+pub(crate) fn is_port_outdated(state: &State, line: &PortedNumber) -> bool {
     let is_later = |known: &Port| known.day > line.day || known.day == line.day && known.is_event;
     // A number that has come back and has a new owner must not be closed by its former owner's port.
     let has_later_owner = line.operator != Operator::ChinaTelecom

@@ -2,7 +2,7 @@
 
 use crate::base::ids::{Msisdn, ProvinceId};
 use crate::base::refusal::Refusal;
-use crate::number_plan::{NumberInfo, Operator};
+use crate::number_plan::{NumberInfo, Operator, PortedNumber};
 use crate::state::State;
 
 impl State {
@@ -22,6 +22,12 @@ impl State {
         let info = self.number_info(msisdn).ok_or(Refusal::UnknownNumber)?;
         let is_foreign = info.home == self.province && info.operator != Operator::ChinaTelecom;
         if is_foreign { Err(Refusal::ForeignOperator) } else { Ok(info.home) }
+    }
+
+    /// Returns the latest port of each ported number of this province, in the order of the numbers.
+    pub fn ports(&self) -> impl Iterator<Item = PortedNumber> {
+        let ports = self.number_plan.ports.iter();
+        ports.map(|(msisdn, port)| PortedNumber { msisdn: *msisdn, operator: port.operator, day: port.day })
     }
 
     /// Returns the number of this province's numbers that have been ported.

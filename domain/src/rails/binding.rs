@@ -16,7 +16,7 @@ use crate::accounts::open_account::OpenAccount;
 use crate::accounts::password::{PasswordCheck, PasswordVerifier};
 use crate::accounts::{AccountKind, AccountStatus, Attempt, Tier, attempts, default_account, movement, open_account};
 use crate::base::bank_name::BankName;
-use crate::base::ids::{BindingId, EffectId, IssuedId, Msisdn, RailName, TopUpId};
+use crate::base::ids::{AccountId, BindingId, EffectId, IssuedId, Msisdn, RailName, TopUpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::MovementKind;
@@ -52,6 +52,14 @@ impl State {
     #[must_use]
     pub fn binding_at(&self, bank_name: Option<BankName>, id: BindingId) -> Option<Binding> {
         self.binding(id).filter(|binding| binding.card.bank_name == bank_name)
+    }
+
+    /// Returns the binding whose card funds an account.
+    #[must_use]
+    pub fn binding_of(&self, account: AccountId) -> Option<BindingId> {
+        let funds_it =
+            |id: &BindingId| self.binding(*id).is_some_and(|row| row.status == BindingStatus::Active(account));
+        active_bindings(self, self.account(account)?.msisdn).into_iter().find(funds_it)
     }
 
     /// Returns the subscriber's binding that awaits confirmation, if any.
@@ -113,6 +121,23 @@ pub(crate) fn bind_card(state: &mut State, msisdn: Msisdn, card: &Card, code: u3
     state.rails.waiting_bindings.insert(msisdn, id);
     send_binding_code(state, id);
     Ok(Outcome::Binding(id))
+}
+
+/// Creates the active binding of an imported bank account. The bank is not notified: it gets the ids in the result file.
+pub(crate) fn adopt_binding(state: &mut State, msisdn: Msisdn, account: AccountId, card: &Card) {
+    let id: BindingId = state.ids.issue(state.now, state.province);
+    let binding = Binding {
+        id,
+        msisdn,
+        card: card.clone(),
+        status: BindingStatus::Active(account),
+        code: 0,
+        failed_codes: 0,
+        until: state.now,
+        pending_effect: EffectId(0),
+    };
+    state.rails.bindings.insert(id, &binding);
+    state.rails.active_bindings.insert((msisdn, id), ());
 }
 
 /// Returns `true` if the number has a bank account that is not closed.

@@ -146,6 +146,10 @@ permissions! {
 
     PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] [] "更新号段表" "Install a number plan";
     NumberPort "number.port" [Operator, National] => [Operator, National] [] [] "导入携号转网文件" "Import a file of ported numbers";
+    ImportStart "import.start" [Operator] => [Finance] [] [] "迁入旧系统数据" "Check and start an import from another system";
+    ImportKeys "import.keys" [Operator] => [Security] [] [] "迁入商户密钥" "Allow an import to add the signing keys of SPs";
+    ImportApply "import.apply" [Operator] => [] [] [] "执行数据迁入" "Send the pages of an approved import";
+    ImportCancel "import.cancel" [Operator, Finance] => [] [] [] "取消数据迁入" "Stop the running import";
     GroupRead "group.read" [Operator, National, Auditor, Monitor] => [] [Replica] [] "查看集群" "Read the group's status";
     MetricsRead "metrics.read" [Operator, National, Auditor, Monitor] => [] [] [] "读取监控指标" "Read metrics";
     LeaderTransfer "leader.transfer" [Operator] => [] [Replica] [] "切换主节点" "Transfer leadership";

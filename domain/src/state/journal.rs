@@ -266,6 +266,8 @@ pub enum PostingReason {
     Prepayment(CallId),
     /// A payer account's bonus was granted or has lapsed.
     Bonus(PayerId),
+    /// The import with this number brought a balance from the old system.
+    OpeningBalance(u32),
 }
 
 /// One entry of a subscriber's statement.

@@ -45,6 +45,7 @@ use crate::fulfilment::tickets::Tickets;
 use crate::jobs::FailedJobs;
 use crate::ledger::TrialBalance;
 use crate::ledger::books::Books;
+use crate::migration::MigrationRows;
 use crate::nation::NationRows;
 use crate::number_plan::visibility::visible;
 use crate::number_plan::{NumberPlan, NumberPlanRows};
@@ -141,6 +142,7 @@ pub struct State {
     pub(crate) policy_rows: Arc<PolicyRows>,
     pub(crate) failed_jobs: Arc<FailedJobs>,
     pub(crate) quarantine: Arc<QuarantineRows>,
+    pub(crate) migration: MigrationRows,
 
     #[serde(skip)]
     pub(crate) entry: Entry,
@@ -212,6 +214,7 @@ impl State {
             policy_rows: Arc::default(),
             failed_jobs: Arc::default(),
             quarantine: Arc::default(),
+            migration: MigrationRows::default(),
             entry: Entry::default(),
         }
     }

@@ -39,7 +39,7 @@ pub(crate) fn msisdn(home: u8, n: u64) -> Msisdn {
 }
 
 pub(crate) fn verifier() -> PasswordVerifier {
-    PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] }
+    PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32], legacy: None }
 }
 
 pub(crate) fn opening(msisdn: Msisdn, limits: Option<(i64, i64)>) -> Command {

@@ -21,7 +21,7 @@ use super::Runner;
 use super::step::{ScriptStep, duration_ms, money, same};
 
 pub(super) fn verifier() -> PasswordVerifier {
-    PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] }
+    PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32], legacy: None }
 }
 
 fn tier(step: &ScriptStep<'_>) -> Tier {

@@ -94,7 +94,8 @@ fn examples(kind: MovementKind) -> Vec<Example> {
              | later 11d; later 1s; see-call collection:p1:2026-11 debit amount=100.00",
         )],
         PrepaymentReturn => &[("", "acme", "close-payer p2")],
-        Capture | Completion | Compensation | GrantedRefund | Consolidation | Correction | Bookkeeping | Inquiry => &[],
+        Capture | Completion | Compensation | GrantedRefund | Consolidation | Correction | OpeningBalance
+        | Bookkeeping | Inquiry => &[],
     };
     rows.iter().map(|&(payer, payee, steps)| Example { payer, payee, steps }).collect()
 }

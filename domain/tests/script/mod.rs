@@ -62,6 +62,7 @@ mod draws;
 mod effects;
 mod files;
 mod general_ledger;
+mod imports;
 mod lines;
 mod mixed_history;
 mod names;
@@ -121,6 +122,7 @@ pub(crate) struct Runner {
     journal: Vec<mpss_domain::JournalRecord>,
     accounting_ids: accounting::AccountingIds,
     files: files::Files,
+    import_draft: imports::Draft,
     backup: restore::Backup,
     /// The log of every province in the script so far.
     logs: Vec<(ProvinceId, Vec<Batch>)>,
@@ -191,6 +193,7 @@ impl Runner {
             journal: Vec::new(),
             accounting_ids: accounting::AccountingIds::default(),
             files: files::Files::default(),
+            import_draft: imports::Draft::default(),
             backup: restore::Backup::default(),
             logs: vec![(ProvinceId::new(code).expect("a province"), Vec::new())],
         }
@@ -257,6 +260,9 @@ impl Runner {
             "see-work-order" | "same-work-order" | "see-work-alarms" | "see-blobs" | "see-routing" => {
                 self.see_work(&parsed)?
             }
+            "legacy" | "legacy-sp" | "legacy-port" => self.add_legacy_row(&parsed)?,
+            "import-page" => self.send_import_page(&parsed, expected)?,
+            "see-import" | "see-check" | "see-hash" => self.see_import(&parsed)?,
             "see-quotas" => self.see_quotas(&parsed)?,
             "see-bill" => self.see_bill(&parsed)?,
             "bill-usage" => self.see_bill_usage(&parsed)?,
@@ -456,6 +462,9 @@ impl Runner {
                 self.approval_command(step)?
             }
             "reserve-upload" | "sp-sms" => self.quota_command(step)?,
+            "import-start" | "import-keys" | "import-page" | "import-cancel" | "rehash" => {
+                self.migration_import_command(step)?
+            }
             "plan" => self.plan_command(step)?,
             "port" | "port-file" | "port-page" => self.port_command(step)?,
             "policy" => self.policy_command(step)?,

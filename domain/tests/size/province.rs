@@ -208,7 +208,7 @@ impl Province {
 
     /// Adds subscribers with a funded wallet, a phone bill and a verified name. `has_card` selects those who bind one.
     pub(crate) fn add_subscribers(&mut self, subscribers: Range<u64>, has_card: fn(u64) -> bool) {
-        let verifier = PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] };
+        let verifier = PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32], legacy: None };
         for first in subscribers.clone().step_by(BATCH) {
             let page = first..subscribers.end.min(first + BATCH as u64);
             let mut commands = Vec::new();

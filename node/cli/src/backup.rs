@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 use mpss_cluster::Replica;
 use mpss_cluster::backup::{
-    BackupError, BackupOptions, BackupPosition, IDENTITY, LogEnd, Point, Tolerance, log_end, restore, verify,
+    BackupError, BackupOptions, BackupPosition, IDENTITY, LogEnd, Point, Tolerance, log_end, rebuild, restore, verify,
 };
 use mpss_config::Settings;
 use mpss_core::context::{Context, replica_options};
 use mpss_core::env::real_env;
-use mpss_domain::LogTime;
+use mpss_domain::{LogTime, State};
 use mpss_runtime::real::FileDisk;
 use mpss_runtime::real::handshake::Plaintext;
 use mpss_runtime::{Disk, Env, with_cipher};
@@ -102,15 +102,34 @@ async fn open_when_usable(dir: &Path, replica: &Replica) -> Arc<dyn Disk> {
 /// Reads a whole backup and prints its last log entry.
 pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
-    let installed = Some(Path::new("/etc/mpss/node.toml")).filter(|file| file.exists());
-    let settings = arguments.config.as_deref().or(installed).map(settings_of).transpose()?;
     let to = point(&arguments.point)?;
-    let province = settings.as_ref().map(|settings| settings.node.province_id().to_string());
-    let sources = backup_choice::list(std::slice::from_ref(&arguments.from), None, province.as_deref())?;
+    let (sources, settings) = sources_to_read(arguments)?;
     let (source, reached) = verify_all(sources, settings.as_ref(), to, printer)?;
     record_point(printer, &source, reached.entry, reached.at);
     printer.conclude(format!("{} is valid up to {}", source.display(), describe_point(reached)));
     Ok(())
+}
+
+fn sources_to_read(arguments: &VerifyArguments) -> Result<(Vec<Source>, Option<Settings>), Failure> {
+    let installed = Some(Path::new("/etc/mpss/node.toml")).filter(|file| file.exists());
+    let settings = arguments.config.as_deref().or(installed).map(settings_of).transpose()?;
+    let province = settings.as_ref().map(|settings| settings.node.province_id().to_string());
+    Ok((backup_choice::list(std::slice::from_ref(&arguments.from), None, province.as_deref())?, settings))
+}
+
+/// Returns the verified state of the backup that a restore would choose, and the settings with which it was read.
+pub(super) fn rebuild_state(
+    arguments: &VerifyArguments,
+    printer: &mut Printer,
+) -> Result<(Box<State>, Option<Settings>), Failure> {
+    let to = point(&arguments.point)?;
+    let (sources, settings) = sources_to_read(arguments)?;
+    let source = choose(sources, settings.as_ref(), to, Tolerance::Nothing, printer)?;
+    let from = open(&source, settings.as_ref())?;
+    let rebuilt = super::client_runtime()?.block_on(rebuild(&from, to, &mut progress_printer()));
+    let (reached, state) = rebuilt.map_err(|error| backup_failure(&source, &error))?;
+    record_point(printer, &source, reached.entry, reached.at);
+    Ok((state, settings))
 }
 
 fn verify_source(source: &Path, settings: Option<&Settings>, to: Point) -> Result<BackupPosition, Failure> {
@@ -149,7 +168,7 @@ fn verify_all(
 /// newest.
 fn choose(
     sources: Vec<Source>,
-    settings: &Settings,
+    settings: Option<&Settings>,
     to: Point,
     tolerance: Tolerance,
     printer: &mut Printer,
@@ -157,8 +176,8 @@ fn choose(
     if let [only] = sources.as_slice() {
         return Ok(only.dir.clone());
     }
-    let ranked = backup_choice::rank(sources, to, printer, |source| read_end(source, Some(settings)))?;
-    let verify = |source: &Path| verify_source(source, Some(settings), to);
+    let ranked = backup_choice::rank(sources, to, printer, |source| read_end(source, settings))?;
+    let verify = |source: &Path| verify_source(source, settings, to);
     backup_choice::check_no_hidden_entries(&ranked, to, verify)?;
     match backup_choice::first_valid(&ranked, to, verify) {
         Ok((source, _)) => Ok(source),
@@ -213,7 +232,7 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
     super::secret_files::check_owner(&arguments.config)?;
     let (settings, to) = (settings_of(&arguments.config)?, point(&arguments.point)?);
     let tolerance = tolerance_of(arguments);
-    let source = choose(sources_of(arguments, &settings, to)?, &settings, to, tolerance, printer)?;
+    let source = choose(sources_of(arguments, &settings, to)?, Some(&settings), to, tolerance, printer)?;
     printer.line(format!("chosen: {}", source.display()));
     let source = std::path::absolute(&source).unwrap_or(source);
     let members = replica_options(&settings, settings.node.province_id()).initial_members;

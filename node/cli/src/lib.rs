@@ -26,8 +26,10 @@ pub mod client_runtime;
 mod config_check;
 mod drain;
 mod exit;
+mod export;
 mod group;
 mod health;
+mod import;
 mod init;
 mod initial_staff;
 mod install;
@@ -135,6 +137,8 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
         Subcommand::Verify(arguments) => verify::run(&arguments, &mut printer),
         Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
         Subcommand::Restore(arguments) => backup::restore_replica(&arguments, &mut printer),
+        Subcommand::Import(arguments) => import::run(&arguments, &mut printer),
+        Subcommand::Export(arguments) => export::run(&arguments, &mut printer),
         Subcommand::Quarantine(arguments) => quarantine::run(&arguments, &mut printer),
         Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
         Subcommand::Recon(arguments) => recon::run(&arguments, &mut printer),

@@ -37,6 +37,20 @@ fn numbering(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
     [field_labels::label_in(lang, action, &change.field), list(&change.before), list(&change.after)].map(Cell::text)
 }
 
+fn import_label(lang: Lang, field: &str) -> &str {
+    match field {
+        "source" => lang.t("旧系统", "Old system"),
+        "cut_off" => lang.t("截止时间", "Cut-off"),
+        "ports" => lang.t("携号转网记录数", "Ports"),
+        "subscribers" => lang.t("用户数", "Subscribers"),
+        "accounts" => lang.t("账户数", "Accounts"),
+        "wallets" => lang.t("钱包余额合计（元）", "Balances (yuan)"),
+        "sps" => lang.t("商户数", "Merchants"),
+        "sp_funds" => lang.t("应付商户款及风险准备金（元）", "Owed to merchants, with reserves (yuan)"),
+        file_hash => file_hash,
+    }
+}
+
 /// Returns the field, the old value and the new value of a change that needs the permission called `action`.
 pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
     match Permission::from_name(action) {
@@ -49,6 +63,9 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
             | Permission::PasswordUnlock,
         ) => identity_check(lang, change),
         Some(Permission::PlanInstall | Permission::NumberPort) => numbering(lang, action, change),
+        Some(Permission::ImportStart) => {
+            [import_label(lang, &change.field), change.before.as_str(), change.after.as_str()].map(Cell::text)
+        }
         Some(permission) if corporate::is_corporate(permission) => corporate::cells(lang, None, action, change),
         Some(Permission::OrderRefund) if change.field == "amount" => {
             [&field_labels::label(lang, &change.field), &change.before, &change.after].map(Cell::text)

@@ -62,14 +62,14 @@ class Nodes:
 class Site:
     """Three nodes and their partners. Staff work with API tokens, which outlast a session; only checkers need one."""
 
-    def __init__(self, mpss, stack, more_settings=None):
+    def __init__(self, mpss, stack, more_settings=None, other_groups=()):
         self.bank = stack.enter_context(contextlib.closing(LockedBank("ascii", "host")))
         self.smsc, self.ismp = (self.simulate(mpss, stack, kind) for kind in ("sms", "ismp"))
         self.bank.set_day(FIRST_DAY)
         rails = {"ismp_url": self.ismp.url, "bank_address": f"127.0.0.1:{self.bank.port()}"}
         rails |= {"bank_institution": ACQUIRER, "bank_terminal": TERMINAL, "bank_merchant": MERCHANT}
         settings = {f"rails.{name}": value for name, value in rails.items()} | {"portal.address_requests_per_second": 0}
-        self.nation = ProductionNation(mpss, stack, [], f"{self.smsc.url}/messages", FIRST_DAY, settings | (more_settings or {}))
+        self.nation = ProductionNation(mpss, stack, other_groups, f"{self.smsc.url}/messages", FIRST_DAY, settings | (more_settings or {}))
         self.staff, self.nodes = self.nation.staff[PROVINCE], Nodes(self.nation, OPERATOR)
         self.operator, self.finance = self.token(self.staff.wei, "operator"), self.token(self.staff.add_user("cai", "finance"), "finance")
         self.checker = self.staff.add_user("qian", "finance")["MPSS_TOKEN"]

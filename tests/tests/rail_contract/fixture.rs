@@ -176,7 +176,7 @@ impl Fixture {
     }
 
     fn open(&mut self) {
-        let verifier = PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32] };
+        let verifier = PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32], legacy: None };
         let tier = Tier::Full;
         let language = Language::Chinese;
         let verification = VERIFIED;

@@ -70,7 +70,9 @@ pub(super) fn fits(state: &State, id: DifferenceId, target: &CashTarget, amount:
             state.movement_of(*settlement).is_some()
                 && state.settlement(*settlement).is_some_and(|row| amount - open <= row.charged_fees)
         }
-        CashTarget::Settlement(_) | CashTarget::Fees(_) | CashTarget::Movement(_) => is_part_of(amount, open),
+        CashTarget::Settlement(_) | CashTarget::Fees(_) | CashTarget::Movement(_) | CashTarget::Migration => {
+            is_part_of(amount, open)
+        }
         CashTarget::Payout(reference) => state.payout(*reference).is_some_and(|payout| {
             let booked_on = if amount.is_positive() { payout.returned_on } else { payout.paid_on };
             amount.abs() == payout.amount && booked_on.is_none()
@@ -171,6 +173,7 @@ fn post(state: &mut State, id: DifferenceId, target: &CashTarget, amount: Money,
         CashTarget::InterestIncome => vec![(LedgerAccount::InterestIncome, credit)],
         CashTarget::OwnFunds => vec![(LedgerAccount::OwnFunds, credit)],
         CashTarget::WrittenOff => vec![(LedgerAccount::WrittenOff, credit)],
+        CashTarget::Migration => vec![(LedgerAccount::Migration, credit)],
     };
     for (account, credit) in credits.into_iter().filter(|(_, credit)| *credit != Money::ZERO) {
         posting::post(state, reason.clone(), LedgerAccount::Suspense, account, credit);

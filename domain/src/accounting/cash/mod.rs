@@ -68,11 +68,14 @@ pub enum CashTarget {
     OwnFunds,
     /// The account `written_off`.
     WrittenOff,
+    /// The account `migration`, up to its balance.
+    Migration,
 }
 
 impl CashTarget {
     /// The targets that are plain ledger accounts.
-    pub const ACCOUNTS: [Self; 4] = [Self::BankCharges, Self::InterestIncome, Self::OwnFunds, Self::WrittenOff];
+    pub const ACCOUNTS: [Self; 5] =
+        [Self::BankCharges, Self::InterestIncome, Self::OwnFunds, Self::WrittenOff, Self::Migration];
 }
 
 impl fmt::Display for CashTarget {
@@ -88,6 +91,7 @@ impl fmt::Display for CashTarget {
             Self::InterestIncome => f.write_str("interest_income"),
             Self::OwnFunds => f.write_str("own_funds"),
             Self::WrittenOff => f.write_str("written_off"),
+            Self::Migration => f.write_str("migration"),
         }
     }
 }
@@ -106,7 +110,7 @@ impl FromStr for CashTarget {
             _ => Self::ACCOUNTS.into_iter().find(|account| account.to_string() == text),
         };
         target.ok_or(IdError(
-            "a target is settlement:ID, payout:REFERENCE, fees:ID, movement:NUMBER, entry:ID, on_account:COUNTERPARTY, bank_charges, interest_income, own_funds or written_off",
+            "a target is settlement:ID, payout:REFERENCE, fees:ID, movement:NUMBER, entry:ID, on_account:COUNTERPARTY, bank_charges, interest_income, own_funds, written_off or migration",
         ))
     }
 }

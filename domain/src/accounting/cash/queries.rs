@@ -11,6 +11,7 @@ use crate::base::ids::{DifferenceId, IssuedId, RunId, SettlementId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
+use crate::ledger::LedgerAccount;
 use crate::state::State;
 
 impl State {
@@ -151,6 +152,7 @@ pub(super) fn open_amount(state: &State, target: &CashTarget) -> Money {
         }
         CashTarget::Entry(id) => state.statement_entry(*id).map(|_| -state.unapplied(*id)),
         CashTarget::OnAccount(party) if party.is_one_off() => state.party(party).map(|row| -row.carried),
+        CashTarget::Migration => i64::try_from(state.balance(LedgerAccount::Migration)).ok().map(Money::fen),
         _ => None,
     };
     amount.unwrap_or_default()

@@ -107,7 +107,10 @@ fn to_payouts(payouts: &[&Payout], amount: Money) -> Option<Vec<Allocation>> {
 /// Applies an opening balance, or the exact debit of one quoted payout.
 pub(super) fn direct(state: &State, entry: &StatementEntry) -> Option<Vec<Allocation>> {
     if entry.line.kind == OPENING {
-        return Some(vec![(CashTarget::OwnFunds, entry.amount)]);
+        let open = super::queries::open_amount(state, &CashTarget::Migration);
+        let migrated = entry.amount.min(open).max(Money::ZERO);
+        let parts = [(CashTarget::Migration, migrated), (CashTarget::OwnFunds, entry.amount - migrated)];
+        return Some(parts.into_iter().filter(|(_, amount)| *amount != Money::ZERO).collect());
     }
     let payout = *quoted_payouts(state, entry).first()?;
     to_payouts(&[payout], entry.amount).filter(|_| entry.amount.is_negative() && expects_debit(state, payout))

@@ -58,6 +58,8 @@ named_enum! {
         SweptToUpp "71",
         /// 划入: money came from the UPP, for a transfer or because it declined a sweep.
         SweptFromUpp "72",
+        /// 期初余额: an import brought a wallet's balance from the old system.
+        OpeningBalance "61",
     }
 }
 
@@ -78,6 +80,8 @@ pub enum Source {
     Agent,
     /// The system behind a rail.
     Rail(RailName),
+    /// The old system of an import.
+    Migration,
 }
 
 impl Source {
@@ -87,6 +91,7 @@ impl Source {
         match self {
             Self::Wallet => "wallet",
             Self::Agent => "agent",
+            Self::Migration => "migration",
             Self::Rail(rail) => rail.name(),
         }
     }
@@ -150,7 +155,7 @@ pub struct Cdr {
     pub call: Option<CallId>,
     /// The ISMP's or the bank's reference; may be empty.
     pub reference: String,
-    /// The UPP's order number, or the bank's number for a pushed top-up; may be empty.
+    /// The UPP's order number, the bank's number for a pushed top-up, or an imported wallet's legacy id; may be empty.
     pub external_id: String,
     /// The reason for a reversal, return or correction, or the agent of a cash top-up; may be empty.
     pub reason: String,

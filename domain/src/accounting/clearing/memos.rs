@@ -29,6 +29,8 @@ named_enum! {
         DuplicatePayout "duplicate_payout",
         /// A payout that a restore had lost was posted.
         LostPayout "lost_payout",
+        /// An import brought the balance from the old system.
+        OpeningBalance "opening_balance",
     }
 }
 
@@ -46,6 +48,7 @@ impl MemoKind {
             Self::OnAccount => ("往来款收付", "Payment on account"),
             Self::DuplicatePayout => ("平台重复付款", "Duplicate payout"),
             Self::LostPayout => ("补记平台付款", "Payout recorded late"),
+            Self::OpeningBalance => ("迁入期初余额", "Opening balance"),
         }
     }
 }

@@ -42,6 +42,8 @@ impl Holder {
             CorporatePrepaid(_) => Self::Clients(Liability::Prepaid),
             // A bonus becomes client money only when it is spent, as an amount owed to the ISMP.
             CorporateBonus(_) | BonusExpense => Self::Company,
+            // The company answers for the old system's debt, so that is no cover for client money.
+            Migration => Self::Company,
             AgentCash => Self::Agents,
             FeeIncome | ChannelFees | WrittenOff | BankCharges | InterestIncome | OwnFunds | OutputVat | InputVat
             | RetainedEarnings => Self::Company,

@@ -92,7 +92,9 @@ impl FeeRule {
         (rounded(parts, MILLION) + self.fixed).max(self.min).min(self.max.unwrap_or(amount)).min(amount)
     }
 
-    fn is_valid(&self) -> bool {
+    /// Returns `true` if the rates and amounts are consistent and within their limits.
+    #[must_use]
+    pub fn is_valid(&self) -> bool {
         let bounded = |amount: Money| !amount.is_negative() && amount <= Money::REQUEST_MAX;
         let ascending = self.tiers.windows(2).all(|pair| {
             pair[0].upto.is_some_and(|upto| upto.is_positive() && pair[1].upto.is_none_or(|next| next > upto))

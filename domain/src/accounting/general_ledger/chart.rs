@@ -32,6 +32,7 @@ const DEFAULTS: &[(&str, &str, &str, AccountClass)] = &[
     ("due_from", "122105", "其他应收款-应收往来", AccountClass::Asset),
     ("province_clearing", "122106", "其他应收款-省际清算款", AccountClass::Asset),
     ("corporate_receivable", "122107", "其他应收款-集团代付款", AccountClass::Asset),
+    ("migration", "122108", "其他应收款-迁移待收款", AccountClass::Asset),
     ("suspense", "190101", "待处理财产损溢-对账挂账", AccountClass::Asset),
     ("input_vat", "22210101", "应交税费-应交增值税-进项税额", AccountClass::Liability),
     ("output_vat", "22210102", "应交税费-应交增值税-销项税额", AccountClass::Liability),

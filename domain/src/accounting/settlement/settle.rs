@@ -251,8 +251,7 @@ pub(crate) fn approve(state: &mut State, row: Settlement) {
         party.settled_upto = Some(row.upto_day);
     }
     if row.reserve.is_positive() {
-        party.reserves.insert(party.reserves.partition_point(|(day, _)| *day <= returns_on), (returns_on, row.reserve));
-        state.timers.insert(Timer::new(returns_on.start(), TimerKind::ReserveRelease(counterparty.key().0)), ());
+        add_reserve(state, counterparty, returns_on, row.reserve);
     } else {
         let mut wanted = -row.reserve;
         party.reserves.retain_mut(|(_, part)| {
@@ -333,6 +332,13 @@ fn uncovered_refunds(state: &State, party: &Party, period: Period) -> Money {
         }
     }
     (-balance).max(Money::ZERO)
+}
+
+/// Adds a tranche of `amount` fen to a reserve, and schedules its release.
+pub(crate) fn add_reserve(state: &mut State, counterparty: &Counterparty, returns_on: BusinessDay, amount: Money) {
+    let reserves = &mut write::party_mut(state, counterparty).reserves;
+    reserves.insert(reserves.partition_point(|(day, _)| *day <= returns_on), (returns_on, amount));
+    state.timers.insert(Timer::new(returns_on.start(), TimerKind::ReserveRelease(counterparty.key().0)), ());
 }
 
 /// Releases the matured parts of a reserve in a separate settlement, except for what unsettled refunds need.

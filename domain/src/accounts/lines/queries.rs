@@ -94,11 +94,16 @@ impl State {
         self.accounts.lines.get(&msisdn)?.changed_at
     }
 
+    /// Returns the log time at which a number's line last ended, or changed its owner or number.
+    pub(crate) fn owner_changed_at(&self, msisdn: Msisdn) -> Option<LogTime> {
+        self.accounts.lines.get(&msisdn)?.owner_changed_at
+    }
+
     /// Returns the end of the cooling-off period after a number's last change of owner, if it lasts and the policy has
     /// one. A new subscriber is restricted until then, as after a password reset.
     #[must_use]
     pub fn cooling_off_until(&self, msisdn: Msisdn) -> Option<LogTime> {
-        let changed_at = self.accounts.lines.get(&msisdn)?.owner_changed_at?;
+        let changed_at = self.owner_changed_at(msisdn)?;
         let until = changed_at.plus_ms(self.support.policy.reset_restriction_ms);
         (self.compliance.policy.step_up.cooling_off_after_owner_change && self.now < until).then_some(until)
     }

@@ -63,6 +63,12 @@ pub(crate) fn on_confirmed_case(state: &mut State, sp: SpId, case: WorkOrderId) 
     history::append(state, sp, SupervisionEvent::CaseConfirmed, None, Some(case));
 }
 
+/// Gives an imported SP the grade that it had in the old system.
+pub(crate) fn set_initial_grade(state: &mut State, sp: SpId, grade: RiskGrade) {
+    history::row_mut(state, sp).grade = Some(grade);
+    history::append(state, sp, SupervisionEvent::Graded, None, None);
+}
+
 /// The notice is the same for every cause, so that it does not reveal a risk case.
 fn change_grade(state: &mut State, sp: SpId, grade: RiskGrade) {
     history::row_mut(state, sp).grade = Some(grade);

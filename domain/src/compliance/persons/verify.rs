@@ -3,8 +3,9 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::accounts::{Attempt, attempts};
+use crate::accounts::{Attempt, Tier, attempts};
 use crate::base::ids::Msisdn;
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::persons::{Identity, IdentityFinding, IdentitySource, Person, rows};
 use crate::number_plan::home_check;
@@ -83,6 +84,7 @@ pub(crate) fn verify_identity(state: &mut State, command: &VerifyIdentity) -> Re
     check_room(state, msisdn, identity)?;
 
     // All checks have passed; nothing below may fail.
+    announce_number(state, msisdn, identity);
     let mut person = join(state, msisdn, identity);
     for &source in sources {
         person.checks.retain(|(known, _)| *known != source);
@@ -149,6 +151,7 @@ pub(crate) fn verify_in_person(state: &mut State, command: &VerifyInPerson) -> R
     use_visit(state, msisdn, identity.key)?;
 
     // All checks have passed; nothing below may fail.
+    announce_number(state, msisdn, identity);
     let person = Person { checked_in_person_at: Some(state.now), ..join(state, msisdn, identity) };
     Ok(finish(state, msisdn, person))
 }
@@ -162,6 +165,34 @@ fn check_room(state: &State, msisdn: Msisdn, identity: &Identity) -> Result<(), 
     let numbers = state.numbers_of(identity.key);
     let is_full = numbers.len() >= usize::from(state.compliance.policy.persons.numbers_max);
     if is_full && !numbers.contains(&msisdn) { Err(Refusal::TooManyNumbers) } else { Ok(()) }
+}
+
+/// Adds an imported number to its person, who gets the tier that the old system has granted. A known person keeps the
+/// document. Sends no SMS.
+pub(crate) fn adopt_identity(state: &mut State, msisdn: Msisdn, identity: &Identity, tier: Tier) {
+    let known = state.person(identity.key).map(|person| person.identity);
+    let mut person = join(state, msisdn, known.as_ref().unwrap_or(identity));
+    if known.is_none() {
+        let today = state.now.business_day();
+        person.granted = tier;
+        person.is_lapsed = person.lapses_on(&state.compliance.policy.persons).is_some_and(|day| day <= today);
+        if person.is_lapsed {
+            let lapse = Some((state.now, Money::ZERO));
+            state.compliance.persons.spending.update(&person.code, |spending| spending.lapse = lapse);
+        }
+    }
+    state.accounts.subscribers.get_mut(&msisdn).expect("the caller has registered it").tier = person.tier();
+    rows::store(state, person);
+}
+
+/// Tells a person's numbers that `msisdn` joins them.
+fn announce_number(state: &mut State, msisdn: Msisdn, identity: &Identity) {
+    let others = state.numbers_of(identity.key);
+    if !others.contains(&msisdn) {
+        for other in others {
+            notify(state, other, SmsContent::Identity(IdentitySms::NumberAdded { msisdn }));
+        }
+    }
 }
 
 /// Adds a number to the person with this identity, who is created if necessary, and returns the person as
@@ -214,9 +245,6 @@ fn join(state: &mut State, msisdn: Msisdn, identity: &Identity) -> Person {
         tables.uncoded_from = Some(tables.uncoded_from.map_or(code, |first| first.min(code)));
     }
     if !person.numbers.contains(&msisdn) {
-        for &other in &person.numbers {
-            notify(state, other, SmsContent::Identity(IdentitySms::NumberAdded { msisdn }));
-        }
         person.numbers.push(msisdn);
     }
     person

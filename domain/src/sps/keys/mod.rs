@@ -58,7 +58,7 @@ pub enum SpKeyMaterial {
 }
 
 impl SpKeyMaterial {
-    fn fits(&self, algorithm: SpKeyAlgorithm) -> bool {
+    pub(crate) fn fits(&self, algorithm: SpKeyAlgorithm) -> bool {
         match (self, algorithm) {
             (Self::Public(bytes), SpKeyAlgorithm::Ed25519) => bytes.len() == 32,
             (Self::Public(bytes), SpKeyAlgorithm::Sm2Sm3) => bytes.len() == 65 && bytes[0] == 4,

@@ -80,6 +80,14 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
     Ok(Outcome::Done)
 }
 
+/// Records a loss that was reported to the old system `source`. The caller has frozen `accounts` for it.
+pub(crate) fn adopt_report(state: &mut State, msisdn: Msisdn, source: StaffName, accounts: Vec<AccountId>) {
+    // The old system keeps the work order, so this id names none, like that of a removed one.
+    let work_order = state.ids.issue(state.now, state.province);
+    let report = LossReport { at: state.now, by: source, caller: msisdn, accounts, is_sim_replaced: false, work_order };
+    rows::change(state, msisdn, |row| row.loss = Some(Box::new(report)));
+}
+
 /// Checks the limits of the agent and the caller, and returns the number of the agent's reports today. No limit is per
 /// victim, because an attacker could use it up before stealing the phone.
 fn check_limits(state: &State, &ReportLoss { msisdn, caller }: &ReportLoss, agent: StaffName) -> Result<u8, Refusal> {

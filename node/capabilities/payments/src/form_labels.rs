@@ -6,6 +6,7 @@ pub(crate) const LABELS: FormLabels = FormLabels {
     titles: &[
         ("check_number_plan", "预检号段表"),
         ("list_port_files", "查询携号转网文件"),
+        ("list_imports", "查询数据迁入进度"),
         ("get_account", "查看账户"),
         ("get_statement", "查询账户明细"),
         ("get_account_month", "查询账户月账单"),
@@ -64,6 +65,7 @@ pub(crate) const LABELS: FormLabels = FormLabels {
         ("set_sp_webhook", "修改通知地址", "Edit webhook URL"),
     ],
     fields: &[
+        ("cancel_import/import", "迁入批次号", "Import number"),
         ("admit_sp/name", "商户名称", "Merchant name"),
         ("request_sp_admission/name", "商户名称", "Merchant name"),
         ("claim_balance/to", "转入账户或代理点（银行转账填 BANK）", "Account or agent to pay, or BANK"),

@@ -10,6 +10,7 @@ mod ca;
 mod clearing;
 mod init;
 pub(super) mod machine;
+pub(super) mod migration;
 pub(super) mod numbers;
 pub(super) mod operation;
 pub(super) mod policy;
@@ -130,6 +131,17 @@ pub enum Subcommand {
     /// directory of one initial member of a new group. It prints the command for the other members. The members may
     /// have new numbers and addresses.
     Restore(RestoreArguments),
+    /// Import ports, subscribers, accounts and SPs from another system into a running province
+    ///
+    /// Checks the files; one error refuses the import, and exits 1. Then requests the approval of finance, and for SPs of
+    /// security. With --wait, or when run again after the approval, applies the rows and writes the new ids. Repeat it
+    /// after any failure: it continues, and credits nothing twice.
+    Import(migration::ImportArguments),
+    /// Write the files of `mpss import` from a backup, without passwords, names and documents
+    ///
+    /// Rebuilds the state in memory, as `mpss backup verify` does. Also lists the open orders and the balances of closed
+    /// accounts.
+    Export(migration::ExportArguments),
     /// Get a stopped replica past a log entry that stops all replicas
     ///
     /// Makes the entry skip the command or timer that panics, and loses nothing that was acknowledged. Run it on each

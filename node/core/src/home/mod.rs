@@ -150,7 +150,7 @@ impl Home {
             kind: AccountKind::StoredValue,
             tier: Tier::default(),
             language,
-            verifier: mpss_domain::PasswordVerifier { pepper: 0, salt: [0; 16], tag: [0; 32] },
+            verifier: mpss_domain::PasswordVerifier { pepper: 0, salt: [0; 16], tag: [0; 32], legacy: None },
             password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner },
             per_payment_limit: None,
             daily_limit: None,

@@ -4,7 +4,8 @@
 //! change before the command is applied. `apply` then detects the outdated verifier version, counts no attempt and
 //! refuses with `password_changed`, and verification is repeated once after a linearizable read.
 
-use mpss_domain::{Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply};
+use mpss_domain::command::ReplaceLegacyPassword;
+use mpss_domain::{Command, Msisdn, Outcome, PasswordCheck, Refusal, Reply, State};
 use mpss_mutants::mutant;
 use mpss_secrets::password::PaymentPassword;
 
@@ -45,11 +46,15 @@ pub(crate) async fn propose_bound(
     password: PaymentPassword,
     build: impl Fn(PasswordCheck) -> Command + Send,
 ) -> Result<Reply, RequestError> {
-    let first_attempt = build(verify(context, &request.caller, owner, &password)?);
+    let (check, replacement) = verify_and_rehash(context, &request.caller, owner, &password)?;
+    let first_attempt = build(check);
     mutant!(LimitOutsideApply, mutant_check_limit(context, &first_attempt)?);
     let reply = context.propose(request, first_attempt).await?;
     if reply.outcome != Outcome::Refused(Refusal::PasswordChanged) {
         drop(password);
+        if let Some(replacement) = replacement.filter(|_| check.matches) {
+            replace_legacy_hash(context, replacement, &reply);
+        }
         return accepted(reply);
     }
     // A linearizable read, so that the state includes every acknowledged change.
@@ -65,6 +70,16 @@ pub(super) fn verify(
     owner: Owner,
     password: &PaymentPassword,
 ) -> Result<PasswordCheck, RequestError> {
+    verify_and_rehash(context, caller, owner, password).map(|(check, _)| check)
+}
+
+/// Like [`verify`]. For an imported hash, also returns the command that replaces it if the password is right.
+fn verify_and_rehash(
+    context: &Context,
+    caller: &Caller,
+    owner: Owner,
+    password: &PaymentPassword,
+) -> Result<(PasswordCheck, Option<Box<ReplaceLegacyPassword>>), RequestError> {
     // Clone the subscriber, so that the tag is not computed while `apply` is blocked.
     let (msisdn, subscriber) = context.replica.read(|state| {
         let msisdn = match owner {
@@ -75,7 +90,27 @@ pub(super) fn verify(
         (msisdn.map_or_else(dummy_msisdn, |msisdn| state.password_number(msisdn)), subscriber)
     });
     let check = context.password_verifier.verify(msisdn, password, subscriber.as_ref())?;
-    Ok(PasswordCheck { by_owner: subscriber.is_some_and(|row| caller.proven_number == Some(row.msisdn)), ..check })
+    let by_owner = subscriber.as_ref().is_some_and(|row| caller.proven_number == Some(row.msisdn));
+    let replacement = subscriber.filter(|row| row.credential.verifier.legacy.is_some()).map(|row| {
+        let verifier = context.password_verifier.verifier(row.msisdn, password, &*context.env.random);
+        Box::new(ReplaceLegacyPassword { msisdn: row.msisdn, verifier_version: check.verifier_version, verifier })
+    });
+    Ok((PasswordCheck { by_owner, ..check }, replacement))
+}
+
+/// Proposes the replacement in the background, unless the password is locked or its request was refused. The further log
+/// entry would otherwise tell a caller that a guess which was not counted is right.
+fn replace_legacy_hash(context: &Context, replacement: Box<ReplaceLegacyPassword>, reply: &Reply) {
+    let is_unlocked = |state: &State| {
+        state.subscriber(replacement.msisdn).is_some_and(|row| row.credential.locked_until <= state.now())
+    };
+    if matches!(reply.outcome, Outcome::Refused(_) | Outcome::OrderDeclined(..)) || !context.replica.read(is_unlocked) {
+        return;
+    }
+    let replica = context.replica.clone();
+    // After a failure, the next correct entry tries again.
+    let task = async move { drop(replica.propose(Command::ReplaceLegacyPassword(replacement).into()).await) };
+    context.env.spawner.spawn("replacing an imported password hash", Box::pin(task));
 }
 
 /// Injected fault: the daily limit is checked before the log has ordered the commands.

@@ -18,6 +18,7 @@ pub mod csv;
 mod fault;
 mod layout;
 mod line;
+pub mod migration;
 pub mod payout;
 pub mod phone_bills;
 mod reader;

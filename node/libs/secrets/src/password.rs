@@ -6,6 +6,7 @@
 //! locks the password. See `docs/decisions/0201-payment-password.md`.
 
 pub mod authorization;
+mod legacy;
 
 use std::sync::Arc;
 
@@ -113,7 +114,7 @@ impl PasswordChecker {
         let mut salt = [0; 16];
         random.fill(&mut salt);
         let (version, pepper) = self.newest();
-        PasswordVerifier { pepper: *version, salt, tag: *tag(pepper, msisdn, &salt, password) }
+        PasswordVerifier { pepper: *version, salt, tag: *tag(pepper, msisdn, &salt, password), legacy: None }
     }
 
     /// Verifies a password in constant time. For an unknown subscriber it does the same work and reports a mismatch
@@ -136,7 +137,11 @@ impl PasswordChecker {
             }
             None => (&self.newest().1, &[0; 16], &DUMMY_TAG),
         };
-        let same = bool::from(tag(pepper, msisdn, salt, password).as_slice().ct_eq(stored.as_slice()));
+        let computed = match credential.and_then(|credential| credential.verifier.legacy.as_deref()) {
+            Some(hashing) => legacy::tag(pepper, msisdn, salt, hashing, password),
+            None => tag(pepper, msisdn, salt, password),
+        };
+        let same = bool::from(computed.as_slice().ct_eq(stored.as_slice()));
         Ok(PasswordCheck {
             verifier_version: credential.map_or(0, |credential| credential.version),
             matches: same && credential.is_some(),
@@ -328,6 +333,30 @@ mod tests {
             without_old_pepper.verify(number(), &password("838291"), Some(&owner)),
             Err(PepperMissing { version: 1 })
         );
+    }
+
+    #[test]
+    fn imported_hash_of_each_scheme_matches_only_its_password() {
+        use mpss_domain::accounts::password::{LegacyHashing, LegacyScheme};
+        // python3: hashlib.new(name, b"NaCl123456"), then of b"123456NaCl"
+        let hashes = [
+            "3b82b44090ee0a14e0f24172788e0bb8",
+            "58621a59db4a37703f9da705842cf730",
+            "bb9dcec23a3118b41ca53f687ec929e47d0ec8f5edc350ae49bcacd7a7504517",
+            "76a40ce3cfa1e3a3c90e464f966b2d5716bda5a9b8d7e129490c9acd62c8d963",
+            "e71f47b71a65f56911436b16ad2158977ab3a7dd6e310d141548c8aaa181fdf5",
+            "2cb8d1cd325c980120a1f25afa430d13b0ac278d91f905354e172e0172b84e1e",
+        ];
+        let checker = checker_with(&[1]);
+        for (scheme, hash) in LegacyScheme::ALL.into_iter().zip(hashes) {
+            let hashing = LegacyHashing { scheme, salt: b"NaCl".as_slice().into() };
+            let hash = hex::decode(hash).expect("hexadecimal");
+            assert!(checker.legacy_verifier(number(), hashing.clone(), &hash[1..], &CountingRandom).is_none());
+            let owner = subscriber(checker.legacy_verifier(number(), hashing, &hash, &CountingRandom).expect("whole"));
+            let matches =
+                |text| checker.verify(number(), &password(text), Some(&owner)).expect("pepper is there").matches;
+            assert!(matches("123456") && !matches("123457"), "{scheme:?}");
+        }
     }
 
     #[test]

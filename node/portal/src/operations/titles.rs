@@ -3,7 +3,7 @@
 use mpss_pages::lang::Lang;
 
 /// Tags in display order, with their Chinese and English titles.
-const TAGS: [(&str, &str, &str); 12] = [
+const TAGS: [(&str, &str, &str); 13] = [
     ("orders", "订单", "Orders"),
     ("accounts", "用户与账户", "Subscribers and accounts"),
     ("transfers", "转账", "Transfers"),
@@ -12,6 +12,7 @@ const TAGS: [(&str, &str, &str); 12] = [
     ("corporate", "集团代付", "Corporate pay"),
     ("accounting", "账务", "Accounting"),
     ("number plan", "号段", "Number plan"),
+    ("imports", "数据迁入", "Imports"),
     ("support", "客户服务", "Customer service"),
     ("compliance", "合规", "Compliance"),
     ("staff", "人员与审计", "Users and audit"),

@@ -54,6 +54,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "corporate", description = "Corporate pay (集团代付): customers, payer accounts, members, phone bills and collections"),
         (name = "compliance", description = "Compliance (合规): policy, real names, risk control, the supervision of merchants, and reports"),
         (name = "accounting", description = "CDR files, reconciliation, balancing, settlement and the day-end close"),
+        (name = "imports", description = "Migration from another system, as `mpss import` performs it"),
         (name = "number plan", description = "Number ranges, home provinces and ported numbers"),
         (name = "support", description = "Customer service: explanations of orders, work orders, account recovery and disputes"),
         (name = "staff", description = "Sessions, staff users, tokens, approvals and the audit log"),

@@ -16,6 +16,7 @@ pub mod compliance;
 pub mod corporate;
 pub mod endpoints;
 mod fulfilment;
+pub mod imports;
 mod line_results;
 pub mod number_plan;
 mod orders;

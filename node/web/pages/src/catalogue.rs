@@ -8,8 +8,17 @@ use crate::field_labels;
 use crate::lang::Lang;
 
 /// Operations that have no form. A checker decides on the approvals page, which shows what will change. A work
-/// order's page has its files, and only its customer closes it.
-const WITHOUT_FORM: [&str; 4] = ["decide_approval", "sign_out", "get_work_order_attachment", "close_work_order"];
+/// order's page has its files, and only its customer closes it. Only `mpss import` can send the pages of an import.
+const WITHOUT_FORM: [&str; 8] = [
+    "check_import_page",
+    "start_import",
+    "allow_import_keys",
+    "apply_import_page",
+    "decide_approval",
+    "sign_out",
+    "get_work_order_attachment",
+    "close_work_order",
+];
 
 /// All operations that a staff user can request.
 pub struct Catalogue {

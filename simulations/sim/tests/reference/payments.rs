@@ -222,5 +222,5 @@ pub(crate) fn province_of(code: u8) -> ProvinceId {
 
 pub(crate) fn verifier(draw: &mut Draw) -> PasswordVerifier {
     let byte = u8::try_from(draw.below(256)).expect("a byte");
-    PasswordVerifier { pepper: 1, salt: [byte; 16], tag: [byte; 32] }
+    PasswordVerifier { pepper: 1, salt: [byte; 16], tag: [byte; 32], legacy: None }
 }

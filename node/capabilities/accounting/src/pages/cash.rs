@@ -108,6 +108,7 @@ fn label(console: &Console<'_>, target: &CashTarget) -> String {
         CashTarget::InterestIncome => console.t("利息收入", "Interest income").to_owned(),
         CashTarget::OwnFunds => console.t("自有资金", "Own funds").to_owned(),
         CashTarget::WrittenOff => console.t("核销", "Write-off").to_owned(),
+        CashTarget::Migration => console.t("迁移待收款", "Migration").to_owned(),
     }
 }
 

@@ -5,6 +5,7 @@ use mpss_api::access::Route;
 mod accounts;
 mod batch;
 mod fulfilment;
+mod imports;
 mod ivr;
 mod number_plan;
 mod orders;
@@ -66,6 +67,7 @@ pub(crate) fn routes() -> Vec<Route> {
         sms::delivery_status::routes,
         number_plan::routes,
         port_files::routes,
+        imports::routes,
         accounts::policy::routes,
         fulfilment::bill_policy::routes,
     ];

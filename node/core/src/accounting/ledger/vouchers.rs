@@ -338,6 +338,7 @@ fn chinese(reason: &str) -> &str {
         "collection" => "集团托收",
         "prepayment" => "集团预存款",
         "bonus" => "预存优惠",
+        "migration" => "迁入期初余额",
         "opening_balance" => "期初余额",
         "summary" => "汇总凭证",
         "record_lost" => "丢失记录汇总",

@@ -70,6 +70,7 @@ pub(in crate::accounting) fn describe(reason: &PostingReason) -> (&'static str, 
         PostingReason::Collection(id) => ("collection", trusted(id)),
         PostingReason::Prepayment(id) => ("prepayment", trusted(id)),
         PostingReason::Bonus(id) => ("bonus", trusted(id)),
+        PostingReason::OpeningBalance(import) => ("migration", trusted(import)),
     }
 }
 

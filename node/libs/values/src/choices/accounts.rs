@@ -58,7 +58,7 @@ choices! {
     open StatementKind {
         Purchase "purchase", Clearing "clearing", Reversal "reversal", Refund "refund", TopUp "top_up",
         PayOut "pay_out", Transfer "transfer", TransferReturned "transfer_returned", Returned "returned", Award "award",
-        Correction "correction",
+        Correction "correction", OpeningBalance "opening_balance",
     };
     /// Status of the binding of a bank card.
     open BindingStatus from domain::rails::funding::BindingStatus {

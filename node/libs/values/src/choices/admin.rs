@@ -16,6 +16,10 @@ choices! {
         Silent "silent", NoQuorum "no_quorum", Critical "critical", Drifting "drifting", Disconnected "disconnected",
         Degraded "degraded", Healthy "healthy",
     };
+    /// Status of an import.
+    open ImportStatus mirrors domain::migration::ImportStatus {
+        Running "running", Finished "finished", Cancelled "cancelled",
+    };
     /// Status of a staff user.
     open UserStatus {
         Invited "invited", Active "active", Suspended "suspended",

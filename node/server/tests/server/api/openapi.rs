@@ -253,7 +253,7 @@ const UNPAGED: &[&str] = &[
      get_subscriber_coverage get_tickets",
     // A limit on the number or age of the rows that are kept.
     "get_accepted_terms get_payer_account get_payout_file get_policy_file get_regulator_report get_sp_supervision \
-     get_work_order list_payer_statements list_port_files list_risk_backtests list_sp_keys sp_get_work_order",
+     get_work_order list_imports list_payer_statements list_port_files list_risk_backtests list_sp_keys sp_get_work_order",
     // The store keeps no more: 50 cases of each pattern, 400 days, and 20 rejections of a number in each province.
     "get_risk_backtest list_accounting_days list_rejections",
     // A summary of the newest rows. All are in `get_statement`, `list_rejections`, `list_risk_cases` or `list_sms`.
@@ -365,6 +365,7 @@ async fn responses_match_their_schemas() {
         "nation",
         "go-live",
         "port-files",
+        "imports",
         "trial-balance",
         "clearing-postings",
     ] {

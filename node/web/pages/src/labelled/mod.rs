@@ -288,6 +288,7 @@ pub fn account(kind: &str, lang: Lang) -> &str {
         "fee_income" => ("手续费收入", "Fee income"),
         "channel_fees" => ("渠道手续费", "Channel fees"),
         "payouts_in_flight" => ("出款在途", "Payouts in transit"),
+        "migration" => ("迁移待收款", "Migration"),
         "claims_payable" => ("待付认领款", "Claims payable"),
         "receipts_returning" => ("待退误入款", "Receipts to be returned"),
         "cash_in_transit" => ("在途资金", "Cash in transit"),

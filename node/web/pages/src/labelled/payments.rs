@@ -56,6 +56,7 @@ choice_labels! {
         Returned "退回" "Returned";
         Award "中奖派奖" "Prize";
         Correction "调账" "Adjustment";
+        OpeningBalance "期初余额" "Opening balance";
         ..Unrecognized
     }
     BindingStatus {

@@ -76,6 +76,7 @@ fn describe_reason(reason: &PostingReason) -> Option<(StatementKind, Option<Stri
         PostingReason::Settled(call) => (StatementKind::Returned, Some(call.to_string()), None),
         PostingReason::Award(award) => (StatementKind::Award, Some(award.to_string()), None),
         PostingReason::Adjustment(adjustment) => (StatementKind::Correction, Some(adjustment.to_string()), None),
+        PostingReason::OpeningBalance(_) => (StatementKind::OpeningBalance, None, None),
         // These postings do not touch a subscriber's account.
         PostingReason::PoolFunded(_)
         | PostingReason::JournalEntry(_)

@@ -25,7 +25,7 @@ pub(crate) mod admission;
 pub(crate) mod keys;
 pub(crate) mod platform_keys;
 pub(crate) mod webhook_log;
-mod webhook_target;
+pub(crate) mod webhook_target;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

@@ -10,6 +10,7 @@ mod binding_requests;
 mod card_change;
 pub(super) mod confirmations;
 mod draws;
+mod imports;
 mod ivr;
 mod lines;
 mod national_products;

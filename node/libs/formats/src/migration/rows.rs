@@ -1,0 +1,104 @@
+//! The header and the rows of one file.
+
+use super::{FileEntry, FileError, FileKind, Part};
+use crate::csv::fields::{Fields, StrayQuote, unguarded};
+use crate::text_lines::Encoding;
+
+/// The first line of a file.
+#[derive(Debug, Clone)]
+pub struct Header {
+    file: FileKind,
+    encoding: Encoding,
+    columns: Vec<&'static str>,
+}
+
+/// A row with one field for each column of its header.
+#[derive(Clone, Copy)]
+pub struct Row<'a> {
+    /// The line; the header is line 1.
+    pub line: u64,
+    header: &'a Header,
+    fields: &'a Fields,
+}
+
+impl<'a> Row<'a> {
+    /// Returns the cell in `column`, or an empty string if the file has no such column.
+    #[must_use]
+    pub fn get(&self, column: &str) -> &'a str {
+        self.header.columns.iter().position(|name| *name == column).map_or("", |at| self.fields.get(at))
+    }
+
+    /// Like [`Self::get`], without the leading `'` that keeps a spreadsheet from running a name as a formula.
+    #[must_use]
+    pub fn get_name(&self, column: &str) -> &'a str {
+        unguarded(self.get(column))
+    }
+
+    /// Returns an error in `column` of this row.
+    #[must_use]
+    pub fn error(&self, column: &'static str, code: &'static str, detail: impl Into<String>) -> FileError {
+        FileError::new(self.header.file, self.line, code, detail).in_column(column)
+    }
+}
+
+impl Header {
+    /// Parses a first line, with its terminator. An unknown column is an error, because it may be a misspelled one.
+    ///
+    /// # Errors
+    /// All unknown, repeated and missing columns.
+    pub fn parse(file: FileKind, entry: &FileEntry, line: &[u8]) -> Result<Self, Vec<FileError>> {
+        let invalid = |detail: String| FileError::new(file, 1, "invalid_header", detail);
+        let Some(line) = line.strip_suffix(b"\n") else {
+            return Err(vec![FileError::new(file, 1, "truncated_file", "the header must end with a line break")]);
+        };
+        let mut header = Self { file, encoding: entry.encoding, columns: Vec::new() };
+        let mut fields = Fields::default();
+        header
+            .split(1, line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line), &mut fields)
+            .map_err(|error| vec![error])?;
+        let mut errors = Vec::new();
+        for at in 0..fields.len() {
+            match file.columns().iter().find(|name| **name == fields.get(at).trim_start_matches('\u{feff}')) {
+                Some(name) if !header.columns.contains(name) => header.columns.push(name),
+                Some(name) => errors.push(invalid("the column occurs twice".to_owned()).in_column(name)),
+                None => errors.push(invalid(format!("column {} is none of {}", at + 1, file.columns().join(", ")))),
+            }
+        }
+        let missing = file.required_columns().iter().filter(|name| !header.columns.contains(name));
+        errors.extend(missing.map(|name| invalid("the column is missing".to_owned()).in_column(name)));
+        if errors.is_empty() { Ok(header) } else { Err(errors) }
+    }
+
+    /// Calls `each` with every row of `part`, or with the reason why its line is not one. Skips empty lines.
+    pub fn read(&self, part: &Part, mut each: impl FnMut(Result<Row<'_>, FileError>)) {
+        let mut fields = Fields::default();
+        for (line, bytes) in (part.first_line..).zip(part.lines.split_inclusive(|byte| *byte == b'\n')) {
+            if !matches!(bytes, b"\n" | b"\r\n") {
+                each(self.row(line, bytes, &mut fields));
+            }
+        }
+    }
+
+    pub(super) fn row<'a>(&'a self, line: u64, bytes: &[u8], fields: &'a mut Fields) -> Result<Row<'a>, FileError> {
+        let truncated = || FileError::new(self.file, line, "truncated_file", "the last line has no line break");
+        self.split(line, bytes.strip_suffix(b"\n").ok_or_else(truncated)?, fields)?;
+        if let Err(fault) = fields.one_for_each(line, &self.columns) {
+            return Err(self.malformed(line, fields.len(), fault.reason));
+        }
+        Ok(Row { line, header: self, fields })
+    }
+
+    fn split(&self, line: u64, bytes: &[u8], fields: &mut Fields) -> Result<(), FileError> {
+        let text = self.encoding.decode(bytes.strip_suffix(b"\r").unwrap_or(bytes));
+        let text = text.ok_or_else(|| {
+            FileError::new(self.file, line, "invalid_encoding", "the line is not in the manifest's encoding")
+        })?;
+        fields
+            .split(&text, b',', StrayQuote::Refused)
+            .map_err(|reason| self.malformed(line, fields.len(), reason.to_owned()))
+    }
+
+    fn malformed(&self, line: u64, at: usize, reason: String) -> FileError {
+        FileError::new(self.file, line, "malformed_line", reason).in_column(self.columns.get(at).copied().unwrap_or(""))
+    }
+}
