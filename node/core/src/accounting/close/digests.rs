@@ -204,8 +204,8 @@ pub async fn of_buckets(
 }
 
 /// Returns a state in which the responding side's entries of `day` are final.
-async fn after_cut(context: &Context, day: BusinessDay) -> Result<State, RequestError> {
-    let state = context.replica.read_linearizable(State::clone).await?;
+async fn after_cut(context: &Context, day: BusinessDay) -> Result<Box<State>, RequestError> {
+    let state = context.replica.read_linearizable(|state| Box::new(state.clone())).await?;
     if day < state.open_day() { Ok(state) } else { Err(RequestError::refused(Refusal::DayOpen)) }
 }
 
