@@ -100,6 +100,7 @@ impl<'a> Cursor<'a> {
             return Ok(Err(self.view.kind_of(&(slot.offset..slot.offset + 1))));
         };
         let record = (slot.ordinal < records.count).then(|| records.get(slot.ordinal)).transpose()?;
+        self.store.count_read(1);
         self.decrypted = Some((slot.offset, records));
         if let Some(record) = record.filter(|record| record.body.stream() == Some((slot.stream, slot.number))) {
             return Ok(Ok(record));

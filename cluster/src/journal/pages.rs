@@ -25,6 +25,7 @@ impl JournalStore {
     pub fn get(&self, position: RecordPosition) -> Result<JournalRecord, JournalError> {
         match Cursor::new(self).seek(position)? {
             Step { frame: Some(frame), .. } if frame.positions()?.contains(&position.number()) => {
+                self.count_read(1);
                 let ordinal = position.number() - frame.positions()?.start;
                 Ok(frame.decrypt(self.files().cipher())?.get(ordinal as u16)?)
             }
@@ -79,6 +80,7 @@ impl JournalStore {
                 break RecordPosition::from_number(positions.end);
             }
         };
+        self.count_read(records.len());
         Ok(JournalPage { records, next, follows_loss })
     }
 

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::ops::Range;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use mpss_domain::ProvinceId;
@@ -93,6 +93,7 @@ struct Inner {
     backup: OnceLock<RecordFiles>,
     view: Mutex<Arc<View>>,
     changed: watch::Sender<u64>,
+    records_read: AtomicU64,
 }
 
 impl std::fmt::Debug for JournalStore {
@@ -133,6 +134,7 @@ impl JournalStore {
                 backup: OnceLock::new(),
                 view,
                 changed,
+                records_read: AtomicU64::new(0),
             }),
         })
     }
@@ -141,6 +143,16 @@ impl JournalStore {
     #[must_use]
     pub fn cursor(&self) -> u64 {
         self.end().entry
+    }
+
+    /// Returns the number of records that reads have decoded since the start.
+    #[must_use]
+    pub fn records_read(&self) -> u64 {
+        self.inner.records_read.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn count_read(&self, records: usize) {
+        self.inner.records_read.fetch_add(records as u64, Ordering::Relaxed);
     }
 
     /// Returns the ranges of offsets that are known to be unreadable, including losses.

@@ -273,6 +273,25 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
         }
     }
 
+    /// Iterates over the rows below `key`, in descending key order.
+    pub fn iter_before(&self, key: K) -> impl Iterator<Item = (&K, &V)> {
+        let (Ok(slot) | Err(slot)) = self.find_slot(&key);
+        let [mut branch, mut leaf, mut row] = [slot.branch, slot.leaf, slot.row].map(|index| index as usize);
+        std::iter::from_fn(move || {
+            while row == 0 {
+                if leaf == 0 {
+                    branch = branch.checked_sub(1)?;
+                    leaf = self.branches[branch].leaves.len();
+                }
+                leaf -= 1;
+                row = self.branches[branch].leaves[leaf].rows.keys.len();
+            }
+            row -= 1;
+            let rows = &*self.branches[branch].leaves[leaf].rows;
+            Some((&rows.keys[row], rows.row(row)))
+        })
+    }
+
     /// Returns the row with the lowest key.
     #[must_use]
     pub fn first(&self) -> Option<(&K, &V)> {
@@ -589,6 +608,7 @@ mod tests {
             if step % 1_000 == 0 {
                 assert!(table.iter().eq(map.iter()));
                 assert!(table.iter_from(key).eq(map.range(key..)));
+                assert!(table.iter_before(key).eq(map.range(..key).rev()));
                 assert_eq!(table.first(), map.first_key_value());
                 let keys: Vec<u64> = (0..step + 10).step_by(7).chain([key]).collect();
                 assert!(table.get_many(&keys).into_iter().eq(keys.iter().map(|key| map.get(key))));
@@ -600,6 +620,6 @@ mod tests {
             assert!(table.iter().eq(map.iter()));
         }
         while table.drop_some() {}
-        assert!(table.is_empty() && table.iter_from(0).next().is_none());
+        assert!(table.is_empty() && table.iter_from(0).next().is_none() && table.iter_before(9).next().is_none());
     }
 }

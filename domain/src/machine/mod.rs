@@ -101,6 +101,7 @@ impl State {
             self.entry.digest.end_command();
             replies.push(reply);
         }
+        crate::statistics::summarize::end_entry(self);
         self.entry.step = Step::Eviction;
         if !self.quarantine.has(&Work::Eviction) {
             let ticks = batch.commands.iter().any(|command| matches!(command.command, Command::Tick));

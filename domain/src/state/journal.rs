@@ -24,6 +24,8 @@ use crate::ledger::LedgerAccount;
 use crate::orders::OrderEvent;
 use crate::rails::call::{CallStep, Phase};
 use crate::sps::events::SpEvent;
+use crate::statistics::bookmarks::Bookmark;
+use crate::statistics::totals::{DAY_TOTALS, DayTotals};
 use crate::statistics::{self, StatisticsBatch};
 
 /// One record of the journal.
@@ -162,6 +164,10 @@ pub enum JournalBody {
     MemoIssued(u64, Box<Memo>),
     /// A batch of business statistics.
     Counted(Box<StatisticsBatch>),
+    /// The totals of a day that is being cut.
+    DayTotalled(Box<DayTotals>),
+    /// The rare records of one topic in this log entry.
+    Bookmarked(Box<Bookmark>),
 }
 
 /// A manual change that is recorded with its initiator or reason.
@@ -192,7 +198,7 @@ pub enum TopUpSource {
 
 impl JournalBody {
     /// Returns the stream id and the sequence number of a record that belongs to a stream. Sequence numbers start at 1
-    /// and have no gaps, except in the streams of evicted rows and where a restore skips CDR and CDR file numbers.
+    /// and have no gaps, except in the streams of evicted rows and daily totals, and where a restore skips CDR and CDR file numbers.
     #[must_use]
     pub fn stream(&self) -> Option<(u64, u64)> {
         match self {
@@ -207,6 +213,8 @@ impl JournalBody {
             Self::CdrFileClosed(file) => Some((accounting::CDR_FILES, file.number)),
             Self::DayCertified(day, _) => Some((accounting::certificate_stream(*day), 1)),
             Self::Counted(batch) => Some((statistics::BATCHES, batch.number)),
+            Self::DayTotalled(totals) => Some((DAY_TOTALS, totals.day.0.into())),
+            Self::Bookmarked(bookmark) => Some((bookmark.topic.stream(), bookmark.number)),
             Self::Cold(record) => record.stream(),
             _ => None,
         }

@@ -308,6 +308,14 @@ impl State {
         self.orders.by_id.iter().map(|(_, order)| order)
     }
 
+    /// Returns the orders in memory that were created before `end`, newest first.
+    pub fn orders_before(&self, end: LogTime) -> impl Iterator<Item = &Order> {
+        // An id cannot hold an arbitrary time.
+        let end =
+            if end > self.now { OrderId::from_bits(u64::MAX) } else { OrderId::issue(end, ProvinceId::NATIONAL, 0) };
+        self.orders.by_id.iter_before(end).map(|(_, order)| order)
+    }
+
     /// Returns the orders in memory that were created at or after `from`, oldest first.
     pub fn orders_since(&self, from: LogTime) -> impl Iterator<Item = &Order> {
         self.orders.by_id.iter_from(OrderId::issue(from, ProvinceId::NATIONAL, 0)).map(|(_, order)| order)
@@ -392,6 +400,11 @@ impl State {
     /// Returns the pending effects with ids from `from` on, in id order.
     pub fn effects_from(&self, from: EffectId) -> impl Iterator<Item = &EffectRow> {
         self.outbox.effects.iter_from(from).map(|(_, row)| row)
+    }
+
+    /// Returns the pending effects, newest first.
+    pub fn newest_effects(&self) -> impl Iterator<Item = &EffectRow> {
+        self.outbox.effects.iter_before(EffectId(u64::MAX)).map(|(_, row)| row)
     }
 
     /// Returns the pending effect with this id.

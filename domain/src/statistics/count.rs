@@ -6,11 +6,12 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounts::{AccountKind, AccountSelector};
 use crate::base::ids::{AwardId, Msisdn, ProvinceId};
 use crate::base::money::Money;
+use crate::base::table::Table;
 use crate::orders::Order;
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::statistics::Measure::{self, Amount, Fees, Orders, Prizes, Refunded, Rejected, Reversed, Units};
-use crate::statistics::{BATCH_EVENTS, BatchCell, CellKey, NetSales, PurchaseResult, StatisticsBatch, StatisticsRows};
+use crate::statistics::{BATCH_EVENTS, BatchCell, CellKey, NetSales, PurchaseResult, StatisticsBatch};
 use crate::support::rejections::Rejection;
 
 impl State {
@@ -161,6 +162,8 @@ fn add(state: &mut State, key: CellKey, amounts: &[(Measure, i64)], buyer: Optio
 
 fn end_batch(state: &mut State, ledger: Option<NetSales>) {
     let batch = StatisticsBatch { ledger, ..state.open_statistics_batch() };
-    state.statistics = StatisticsRows { last_batch: batch.number, ..StatisticsRows::default() };
+    state.statistics.last_batch = batch.number;
+    state.statistics.events = 0;
+    state.statistics.cells = Table::default();
     state.entry.record(None, JournalBody::Counted(Box::new(batch)));
 }

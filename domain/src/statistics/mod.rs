@@ -2,8 +2,13 @@
 //!
 //! The state sums each sale, return, prize and rejected purchase into the cells of one open batch. A batch goes to the
 //! journal when it is full and when its day is cut. The node sums the batches into days.
+//!
+//! For reports, the state also keeps [`totals`] of each day and [`bookmarks`] of rare records.
 
+pub mod bookmarks;
 pub(crate) mod count;
+pub(crate) mod summarize;
+pub mod totals;
 
 use std::ops::{AddAssign, Index, IndexMut};
 
@@ -18,9 +23,11 @@ use crate::base::time::BusinessDay;
 use crate::number_plan::visibility::Scope;
 use crate::orders::{Channel, ReversalReason};
 use crate::products::Application;
+use crate::statistics::bookmarks::Topic;
+use crate::statistics::totals::TotalRows;
 
-/// The journal stream of statistics batches. The value collides with no row id.
-pub const BATCHES: u64 = u64::MAX - 5;
+/// The journal stream of statistics batches. The value collides with no row id and no stream of evicted rows.
+pub const BATCHES: u64 = u64::MAX - 32;
 /// Number of events at which a batch is full. It bounds the size of the state and of a record.
 pub const BATCH_EVENTS: u32 = 1_024;
 
@@ -162,10 +169,13 @@ pub struct StatisticsBatch {
     pub ledger: Option<NetSales>,
 }
 
-/// The open batch.
+/// The open batch, the totals and the bookmarks.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct StatisticsRows {
     pub(crate) last_batch: u64,
     pub(crate) events: u32,
     pub(crate) cells: Table<CellKey, BatchCell, 32>,
+    pub(crate) totals: TotalRows,
+    /// Number of the last bookmark of each topic.
+    pub(crate) last_bookmarks: [u64; Topic::ALL.len()],
 }

@@ -202,8 +202,25 @@ impl Trade {
     /// Returns the hits from `from` on of a detector that starts then, and the rows that it has at the end of the month.
     fn search(&self, policy: &RiskPolicy, from: LogTime) -> (Vec<Hit>, usize) {
         let mut detector = Detector::new(policy.clone());
-        let start = detector.warm_up_start(from);
+        let warm_up = detector.warm_up(from);
+        let start = warm_up.first_day.start();
+        assert!(from.ms_since(start) < 5 * DAY, "the warm-up begins at {start}");
         let first = self.observations.partition_point(|observation| time_of(observation) < start);
+        let mut refunds = Vec::new();
+        for earlier in self.observations[..first].iter().filter(|one| time_of(one) >= warm_up.sales_from.start()) {
+            let day = time_of(earlier).business_day();
+            match *earlier {
+                Observation::Event(Event { subject: RiskSubject::Sp(sp), transaction, .. }) => match transaction.kind {
+                    TransactionKind::Sale => detector.add_sales(sp, day, 1, transaction.amount),
+                    _ => refunds.extend((day >= warm_up.refunds_from).then_some(earlier)),
+                },
+                Observation::Reversal(Reversal { sale: Some((sp, sold_on)), amount, .. }) => {
+                    detector.add_sales(sp, sold_on, -1, -amount);
+                }
+                _ => {}
+            }
+        }
+        refunds.into_iter().for_each(|refund| detector.push(refund));
         self.observations[first..].iter().for_each(|observation| detector.push(observation));
         detector.advance(LogTime(START + 30 * DAY));
         let rows = detector.rows();

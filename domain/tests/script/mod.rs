@@ -85,6 +85,7 @@ mod staff;
 mod statistics;
 mod step;
 mod tickets;
+mod totals;
 mod transfers;
 mod upp;
 mod upp_wallets;
@@ -161,6 +162,7 @@ pub(crate) fn run_script(name: &str, text: &str) -> ScriptRun {
     }
     for (province, log) in &runner.logs {
         statistics::check(*province, log).unwrap_or_else(|error| panic!("{name}: statistics: {error}"));
+        totals::check(*province, log).unwrap_or_else(|error| panic!("{name}: totals: {error}"));
     }
     ScriptRun { refused: runner.refused, logs: runner.logs }
 }

@@ -113,9 +113,9 @@ fn wait_until_caught_up(group: &Group, via: &str, number: u64, printer: &mut Pri
 /// Describes what the leader still has to send to `learner`. Returns `None` if the learner has the log.
 fn remaining_transfer(learner: &ReplicaInfo) -> Option<String> {
     if let Some(SnapshotTransfer { total_bytes, received_bytes, loaded_bytes }) = learner.snapshot {
-        let (verb, bytes) =
+        let (stage, bytes) =
             if received_bytes < total_bytes { ("receiving", received_bytes) } else { ("loading", loaded_bytes) };
-        return Some(format!("is {verb} the snapshot: {} of {} MiB", bytes >> 20, total_bytes.div_ceil(1 << 20)));
+        return Some(format!("is {stage} the snapshot: {} of {} MiB", bytes >> 20, total_bytes.div_ceil(1 << 20)));
     }
     match (learner.health, learner.lag) {
         (ReplicaCondition::Unreachable, _) => Some("does not respond to the leader; check its log".to_owned()),

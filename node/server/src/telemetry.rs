@@ -280,6 +280,7 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_alarm_notifications_total", "Attempts to deliver a raised or cleared alarm, by target and result"),
     ("mpss_ledger_turnover_fen_total", "Amounts posted in the province's ledger, in fen, by kind of account and side"),
     ("mpss_other_key_requests_total", "Requests signed with a key version other than the active one"),
+    ("mpss_journal_records_read_total", "Journal records that requests and jobs have read"),
     ("mpss_backup_errors_total", "Failed attempts to open or write the backup"),
     ("mpss_callers_refused_total", "Requests of staff and channels that access control rejected"),
     ("mpss_machine_cpu_ticks_total", "Time of all CPUs of the machine, busy or idle, in clock ticks"),

@@ -18,7 +18,7 @@ use crate::compliance::reports::month_end;
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::timer::{Timer, TimerKind};
-use crate::statistics::count;
+use crate::statistics::{count, summarize};
 
 /// Retention of day and CDR file rows, in days. After a longer clock jump, empty days older than this are skipped.
 pub(crate) const DAYS_KEPT: u32 = 400;
@@ -76,6 +76,7 @@ pub(crate) fn begin_entry(state: &mut State) {
 
 fn cut(state: &mut State) {
     count::end_day(state);
+    summarize::end_day(state);
     let has_file = state.last_cdr_file() >= state.accounting.days.open.first_file;
     if !state.province.is_national() && (state.accounting.cdrs.open.is_some() || !has_file) {
         files::close_file(state, CloseReason::DayCut);

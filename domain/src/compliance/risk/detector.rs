@@ -1,7 +1,7 @@
 //! The search for suspicious patterns in a sequence of transactions.
 //!
 //! Whether a transaction is a hit depends only on the observations of a bounded period before it, and on the reversals
-//! shortly after it. A detector that starts at [`Detector::warm_up_start`] therefore finds the same hits as one that has
+//! shortly after it. A detector that has had its [`WarmUp`] therefore finds the same hits as one that has
 //! always run, and nothing needs to be saved. Its memory is proportional to the transactions of the longest window.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -47,6 +47,17 @@ struct SpDay {
     refunds: i64,
 }
 
+/// The input that a new detector needs, in this order, before its hits are right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct WarmUp {
+    /// The SPs' sales from this day until before `first_day`, through [`Detector::add_sales`].
+    pub sales_from: BusinessDay,
+    /// The SPs' refunds from this day until before `first_day`, as observations.
+    pub refunds_from: BusinessDay,
+    /// All observations from this day on. It is at most four days before the day of the first hit.
+    pub first_day: BusinessDay,
+}
+
 /// A deterministic search for the six patterns.
 ///
 /// A pattern gives a hit when a transaction completes it, and again with the first transaction of each later day on
@@ -81,10 +92,24 @@ impl Detector {
         }
     }
 
-    /// Returns the time from which the detector needs all observations for its hits from `from` on to be right.
+    /// Returns the input that the detector needs for its hits from `from` on to be right.
     #[must_use]
-    pub fn warm_up_start(&self, from: LogTime) -> LogTime {
-        LogTime(from.business_day().start().0.saturating_sub(self.memory_ms()))
+    pub fn warm_up(&self, from: LogTime) -> WarmUp {
+        let policy = &self.policy;
+        let before = |days: u32| BusinessDay(from.business_day().0.saturating_sub(days));
+        let window_ms = self.transfers_ms().max(policy.structuring.window_ms).max(policy.fake_trade.window_ms);
+        WarmUp {
+            sales_from: before(policy.merchant_spike.average_days.max(policy.merchant_refunds.days).into()),
+            refunds_from: before(policy.merchant_refunds.days.into()),
+            first_day: before(window_ms.div_ceil(DAY_MS) as u32),
+        }
+    }
+
+    /// Adds a number of orders and their amount to an SP's day. Both are negative for reversals.
+    pub fn add_sales(&mut self, sp: SpId, sold_on: BusinessDay, orders: i64, amount: Money) {
+        let day = self.sp_days.entry((sp, sold_on)).or_default();
+        day.orders += orders;
+        day.sales += amount;
     }
 
     /// Returns the time for which an observation can affect a later hit, in ms.
@@ -104,9 +129,8 @@ impl Detector {
                 self.advance(at);
                 let reversed = self.reversed.entry(id).or_default();
                 *reversed = (at, reversed.1 + amount);
-                if let Some(key) = sale {
-                    let day = self.sp_days.entry(key).or_default();
-                    (day.orders, day.sales) = (day.orders - 1, day.sales - amount);
+                if let Some((sp, sold_on)) = sale {
+                    self.add_sales(sp, sold_on, -1, -amount);
                 }
             }
         }

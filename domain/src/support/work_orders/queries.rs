@@ -20,6 +20,11 @@ impl State {
         self.support.work_orders.by_id.iter().map(|(_, row)| row)
     }
 
+    /// Returns the work orders before `end`, or all, newest first.
+    pub fn work_orders_before(&self, end: Option<WorkOrderId>) -> impl Iterator<Item = &WorkOrder> {
+        self.support.work_orders.by_id.iter_before(end.unwrap_or(WorkOrderId::from_bits(u64::MAX))).map(|(_, row)| row)
+    }
+
     /// Returns the work orders that are neither solved nor closed, oldest first.
     pub fn open_work_orders(&self) -> impl Iterator<Item = &WorkOrder> {
         self.support.work_orders.unsolved.iter().filter_map(|(id, ())| self.work_order(*id))

@@ -12,6 +12,7 @@ use crate::context::Context;
 use mpss_runtime::Supervised;
 
 mod blobs;
+pub mod bookmarks;
 pub mod cdr_files;
 pub mod close;
 pub mod csv_writer;
@@ -26,6 +27,7 @@ pub mod monthly_statement;
 pub mod payout_files;
 pub mod reports;
 pub mod statements;
+pub mod totals;
 
 /// Returns the workers that run on every replica.
 pub(crate) fn replica_workers(context: &Context) -> Vec<Supervised> {

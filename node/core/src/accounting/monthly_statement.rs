@@ -9,11 +9,13 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::days::month_end::PartyMonth;
 use mpss_domain::accounting::settlement::SettlementStatus;
+use mpss_domain::statistics::totals::{Total, TotalKey};
 use mpss_domain::{BusinessDay, Money, State};
 
 use super::csv_writer::{CsvWriter, Download, EMPTY, Field, optional, trusted, untrusted};
 use super::journal::{self, EntryReader};
 use super::statements::{Statement, StatementRow};
+use super::totals;
 use crate::context::Context;
 use crate::request_error::RequestError;
 
@@ -31,6 +33,21 @@ pub async fn csv(
     party: &Counterparty,
     first_day: BusinessDay,
 ) -> Result<Download, RequestError> {
+    Box::pin(csv_within(context, state, party, first_day, ENTRIES_MAX)).await
+}
+
+/// Like [`csv`], but lists the entries only if they and the memos are at most `entries_max`. Otherwise it reads the
+/// daily totals and no entry.
+///
+/// # Errors
+/// Same as [`csv`].
+pub async fn csv_within(
+    context: &Context,
+    state: &State,
+    party: &Counterparty,
+    first_day: BusinessDay,
+    entries_max: u64,
+) -> Result<Download, RequestError> {
     let month = state.party_month(party, first_day).map_err(RequestError::refused)?;
     let stream = party.memo_stream();
     let last = state.party(party).map_or(0, |row| row.last_memo);
@@ -39,7 +56,7 @@ pub async fn csv(
     let statement = Statement::of_days(context, state, party, month.days.clone()).await?;
     let mut writer = Box::new(MonthWriter {
         entries: EntryReader::numbered(context, party, statement.numbers.clone()),
-        is_itemized: statement.entries() + (memos.end() + 1).saturating_sub(*memos.start()) <= ENTRIES_MAX,
+        is_itemized: statement.entries() + (memos.end() + 1).saturating_sub(*memos.start()) <= entries_max,
         statement,
         month,
         memos,
@@ -48,6 +65,9 @@ pub async fn csv(
         sums: BTreeMap::new(),
         balance: Money::ZERO,
     });
+    if !writer.is_itemized {
+        writer.read_totals(state).await?;
+    }
     if writer.month.is_provisional {
         let day = *writer.month.days.end();
         let text = trusted(format!("本月尚未结束，数据截至 {day}，不作为开票依据"));
@@ -85,6 +105,27 @@ impl MonthWriter {
         if self.statement.counterparty.is_seller() { owed } else { -owed }
     }
 
+    /// Takes the sums from the daily totals, so that no entry is left to read.
+    async fn read_totals(&mut self, state: &State) -> Result<(), RequestError> {
+        let context = self.entries.context.clone();
+        let party = self.statement.counterparty.clone();
+        let own = party.key();
+        let days = self.month.days.clone();
+        let mut add = |_, key, total: Total| {
+            if let TotalKey::Entries { party, day, kind } = key
+                && party == own
+            {
+                let net = self.oriented(total.owed);
+                let sums = self.sums.entry((day, kind)).or_default();
+                *sums = (sums.0 + total.count.unsigned_abs(), sums.1 + total.amount, sums.2 + net);
+            }
+        };
+        let is_incomplete = totals::for_each(&context, state, days, &mut add).await?;
+        self.entries = EntryReader::numbered(&context, &party, RangeInclusive::new(1, 0));
+        self.entries.lost = is_incomplete.into();
+        Ok(())
+    }
+
     /// Writes one chunk. Returns `false` after the last.
     async fn write_part(&mut self) -> Result<bool, RequestError> {
         let Some(part) = self.entries.next_part().await? else {
@@ -109,16 +150,9 @@ impl MonthWriter {
             let (amount, net) = (entry.kind.signed(entry.amount), self.oriented(net));
             let sums = self.sums.entry((entry.day, entry.kind)).or_default();
             *sums = (sums.0 + 1, sums.1 + amount, sums.2 + net);
-            if self.is_itemized {
-                let text = if title.is_empty() { untrusted(&entry.their_id()) } else { untrusted(&title) };
-                self.write_movement(
-                    entry.day,
-                    label(entry.kind),
-                    [optional(entry.ours), optional(order), text],
-                    amount,
-                    net,
-                );
-            }
+            let text = if title.is_empty() { untrusted(&entry.their_id()) } else { untrusted(&title) };
+            let texts = [optional(entry.ours), optional(order), text];
+            self.write_movement(entry.day, label(entry.kind), texts, amount, net);
         }
         Ok(true)
     }

@@ -7,13 +7,15 @@
 //!
 //! Every replica has its own projection. A worker keeps it close to the journal, and a query reads the rest.
 
+use std::collections::BTreeMap;
 use std::io;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_cluster::journal::{JournalStore, ProjectionStore};
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::statistics::{BATCHES, StatisticsBatch};
+use mpss_domain::statistics::{BATCHES, CellKey, Measures, StatisticsBatch};
 use mpss_domain::{BusinessDay, ProvinceId, State};
 use mpss_routing::PeerCall;
 
@@ -189,6 +191,30 @@ pub async fn of_province(context: &Context, query: &Query) -> Result<Summary, Re
         summary.names.extend(name.map(|name| (id.clone(), name.clone())));
     }
     Ok(summary)
+}
+
+/// Sums this province's own sales on `days` by the key that `group` returns, without the limits of a [`Query`]. Also
+/// returns whether figures may be missing because of an accepted loss.
+///
+/// # Errors
+/// Same as [`of_province`].
+pub(crate) async fn sums_by<K: Ord + Send + 'static>(
+    context: &Context,
+    days: RangeInclusive<BusinessDay>,
+    group: fn(&CellKey) -> Option<K>,
+) -> Result<(BTreeMap<K, Measures>, bool), RequestError> {
+    let newest = Arc::new(newest_batch(context).await?);
+    let province = context.province;
+    when_current(context, (newest.number - 1, *days.end()), move |projection| {
+        let mut sums = BTreeMap::<K, Measures>::new();
+        projection.for_each_cell(&days, false, &newest, &mut |_, cell, measures| {
+            if let Some(key) = group(cell).filter(|_| cell.serving == province) {
+                *sums.entry(key).or_default() += measures;
+            }
+        })?;
+        Ok((sums, projection.is_incomplete(&days, &newest)))
+    })
+    .await
 }
 
 /// Returns the figures of this province and of every connected one. A province that does not respond has `None`.

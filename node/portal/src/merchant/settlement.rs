@@ -8,14 +8,15 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::RunStatus;
 use mpss_domain::accounting::settlement::Settlement;
 use mpss_domain::staff::Permission;
+use mpss_domain::statistics::totals::SALES_DAYS;
 use mpss_domain::{BusinessDay, OrderId, SpId, State};
 use mpss_pages::builder::{Cell, Chart, Field, Form, PageBuilder, ROWS, Table};
 use mpss_pages::console::Console;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::SETTLEMENT;
 
-/// Number of days in the chart and of files in the list.
-const DAYS: u32 = 14;
+/// Number of reconciliation runs that are listed.
+const RUNS: usize = 14;
 
 async fn open(request: &PageRequest) -> Result<(Console<'_>, SpId), ErrorPage> {
     let (_, sp) = request.require_merchant()?;
@@ -53,10 +54,11 @@ fn render(console: &Console<'_>, sp: SpId, problem: Option<&ApiProblem>) -> Resp
     page.render(problem)
 }
 
-/// Adds a chart of net sales for the last [`DAYS`] days.
+/// Adds a chart of net sales for the last [`SALES_DAYS`] days.
 fn add_sales(request: &PageRequest, page: &mut PageBuilder<'_>, state: &State, sp: SpId) {
-    let first = BusinessDay(mpss_domain::LogTime(request.portal.now_ms()).business_day().0.saturating_sub(DAYS - 1));
-    let sums = (first.0..first.0 + DAYS).map(|day| Some(state.sales_on(BusinessDay(day), Some(sp)).sold));
+    let first =
+        BusinessDay(mpss_domain::LogTime(request.portal.now_ms()).business_day().0.saturating_sub(SALES_DAYS - 1));
+    let sums = (first.0..first.0 + SALES_DAYS).map(|day| Some(state.sold_on(sp, BusinessDay(day))));
     page.heading(request.t("近14天销售额", "Sales, last 14 days"));
     let name = request.t("销售额（已扣退款）", "Sales net of refunds");
     page.chart(Chart::by_day(request.lang, first, &[(name, sums.collect())]));
@@ -88,7 +90,7 @@ fn add_reconciliation(console: &Console<'_>, page: &mut PageBuilder<'_>, counter
         console.t("结果", "Result"),
     ]);
     let runs: Vec<_> = console.state.runs_of(counterparty).collect();
-    for run in runs.into_iter().rev().take(DAYS as usize) {
+    for run in runs.into_iter().rev().take(RUNS) {
         let [lines, sum] = run.file().map(|file| [Cell::count(file.lines), Cell::yuan(file.sum)]).unwrap_or_default();
         files.row([Cell::day(run.day), lines, sum, run::status(console, run)]);
     }

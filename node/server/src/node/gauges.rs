@@ -63,6 +63,7 @@ fn sample(context: &Context) {
 fn sample_storage(replica: &Replica) {
     gauge!("mpss_replica_log_bytes").set(replica.log_size().bytes as f64);
     let health = replica.journal_store().health();
+    counter!("mpss_journal_records_read_total").absolute(replica.journal_store().records_read());
     gauge!("mpss_journal_bytes").set(health.bytes as f64);
     gauge!("mpss_journal_missing_bytes").set(health.missing_bytes as f64);
     for is_accepted in [false, true] {

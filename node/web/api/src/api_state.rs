@@ -29,7 +29,6 @@ use crate::access::guesses::{GuessLimits, Source};
 use crate::access::operations::Operations;
 use crate::change_index::ChangeIndex;
 use crate::custody_cache::CustodyCache;
-use crate::daily_sales::DailySalesCache;
 use crate::leader::LeaderLink;
 
 /// A function that renders the body of `/metrics`.
@@ -133,8 +132,6 @@ pub struct ApiParts {
     pub nonces: Nonces,
     /// The rate limit of each SP.
     pub sp_rates: RateLimiter,
-    /// The cached sales totals of the status page.
-    pub today: DailySalesCache,
     /// The cached custody result of the disclosures.
     pub custody: CustodyCache,
     /// The audit log's changes, by object.
@@ -170,7 +167,6 @@ impl ApiState {
             &*context.env.random,
         );
         Self(Arc::new(ApiParts {
-            today: DailySalesCache::default(),
             custody: CustodyCache::default(),
             changes: ChangeIndex::default(),
             staff: StaffAuth::new(context.clone()),

@@ -19,7 +19,6 @@ pub mod api_state;
 pub mod change_index;
 pub mod cursor;
 pub mod custody_cache;
-pub mod daily_sales;
 pub mod delegation;
 pub mod download;
 pub mod errors;

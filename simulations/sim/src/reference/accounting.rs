@@ -28,6 +28,8 @@ impl Reference {
                 | JournalBody::Cleared(_)
                 | JournalBody::MemoIssued(..)
                 | JournalBody::Counted(_)
+                | JournalBody::DayTotalled(_)
+                | JournalBody::Bookmarked(_)
                 | JournalBody::DayCut(_)
                 | JournalBody::DayBalances(_)
                 | JournalBody::PostedBy { .. }

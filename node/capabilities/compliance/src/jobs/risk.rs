@@ -1,23 +1,27 @@
 //! The leader's jobs that feed the journal to the detector: the continuous search, and backtests.
 //!
-//! Neither job saves anything. After a restart it reads the journal again from the detector's warm-up time.
+//! Neither job saves anything. After a restart it warms the detector up again: from the SPs' daily totals and refunds,
+//! and from at most five days of the journal.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use mpss_core::accounting::journal;
+use mpss_core::accounting::bookmarks::TopicReader;
+use mpss_core::accounting::{journal, totals};
 use mpss_core::actors::worker::{Changes, RETRY};
 use mpss_core::context::Context;
 use mpss_core::jobs;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::command::{RaiseRiskCases, RecordBacktest};
-use mpss_domain::compliance::risk::detector::Detector;
+use mpss_domain::compliance::risk::detector::{Detector, WarmUp};
 use mpss_domain::compliance::risk::hit::Hit;
 use mpss_domain::compliance::risk::observe::observe;
 use mpss_domain::compliance::risk::policy::Thresholds;
 use mpss_domain::compliance::risk::{Backtest, BacktestResult, BacktestStatus};
 use mpss_domain::jobs::Job;
-use mpss_domain::{Command, LogTime, RecordPosition, State};
+use mpss_domain::statistics::bookmarks::Topic;
+use mpss_domain::statistics::totals::{Total, TotalKey};
+use mpss_domain::{BusinessDay, Command, LogTime, RecordPosition, State};
 use mpss_mutants::mutant;
 use mpss_runtime::BoxFuture;
 
@@ -36,9 +40,8 @@ const COUNTED_CASES_MAX: u64 = 100_000;
 struct Scan {
     thresholds: Thresholds,
     detector: Detector,
-    /// The start of the warm-up.
-    start: LogTime,
-    /// The next record; `None` until the start has been looked up.
+    warm_up: WarmUp,
+    /// The next record; `None` until the detector has the totals and refunds of its warm-up.
     next: Option<RecordPosition>,
 }
 
@@ -46,18 +49,44 @@ impl Scan {
     /// Creates a scan whose hits are right from `from` on.
     fn new(thresholds: Thresholds, from: LogTime) -> Box<Self> {
         let detector = Detector::new(thresholds.policy.clone());
-        Box::new(Self { thresholds, start: detector.warm_up_start(from), detector, next: None })
+        Box::new(Self { thresholds, warm_up: detector.warm_up(from), detector, next: None })
     }
 
-    /// Examines one page. Returns `true` if that has reached the current state. After an error nothing has changed.
+    /// Gives the detector the totals and refunds of its warm-up, and returns the position of the first record after them.
+    async fn warm_up(&mut self, context: &Context) -> Result<RecordPosition, RequestError> {
+        let state = Box::new(context.replica.view());
+        let WarmUp { sales_from, refunds_from, first_day } = self.warm_up;
+        let eve = BusinessDay(first_day.0.saturating_sub(1));
+        // An attempt that has failed may have added a part.
+        self.detector = Detector::new(self.thresholds.policy.clone());
+        let mut add = |_, key, total: Total| {
+            if let TotalKey::Sales { sp, sold_on } = key {
+                self.detector.add_sales(sp, sold_on, total.count, total.amount);
+            }
+        };
+        let lacks_totals = totals::for_each(context, &state, sales_from..=eve, &mut add).await?;
+        let mut refunds = TopicReader::of_days(context, &state, Topic::SpRefunds, refunds_from..=eve).await?;
+        while let Some(records) = refunds.next_part(context).await? {
+            for refund in records.iter().filter_map(|record| observe(&state, &self.thresholds, record)) {
+                self.detector.push(&refund);
+            }
+            drop(self.detector.take_hits());
+        }
+        if lacks_totals || refunds.is_incomplete {
+            tracing::warn!("the search for suspicious patterns lacks merchants' figures that are lost");
+        }
+        Ok(state.record_positions(first_day, first_day).start)
+    }
+
+    /// Examines one page. Returns `true` if that has reached the current state. After an error it can be repeated.
     async fn step(&mut self, context: &Context) -> Result<bool, RequestError> {
+        let from = match self.next {
+            Some(next) => next,
+            None => Box::pin(self.warm_up(context)).await?,
+        };
+        self.next = Some(from);
         let (index, now) = context.replica.read(|state| (state.index(), state.now()));
-        let (next, start) = (self.next, self.start);
-        let page = journal::read_at(context, index, move |journal| {
-            let from = next.map_or_else(|| journal.position_before(start), Ok)?;
-            Ok(journal.page(from, PAGE_RECORDS)?)
-        })
-        .await?;
+        let page = journal::read_at(context, index, move |journal| Ok(journal.page(from, PAGE_RECORDS)?)).await?;
         if page.follows_loss {
             tracing::warn!("the search for suspicious patterns skips journal records that are lost");
         }
@@ -179,7 +208,8 @@ async fn run_backtest(context: &Context, backtest: &Backtest) {
     mutant!(BacktestPanics, panic!("planted in the backtest"));
     let (number, period) = (backtest.number, backtest.from.start()..backtest.to.next().start());
     let mut scan = Scan::new(backtest.thresholds.clone(), period.start);
-    let length_ms = period.end.min(context.replica.read(State::now)).ms_since(scan.start).max(1);
+    let start = scan.warm_up.first_day.start();
+    let length_ms = period.end.min(context.replica.read(State::now)).ms_since(start).max(1);
     let mut result = BacktestResult::default();
     let mut subjects = BTreeSet::new();
     let mut recorded = 0;
@@ -203,7 +233,7 @@ async fn run_backtest(context: &Context, backtest: &Backtest) {
                 }
                 let until = scan.detector.checked_until();
                 let is_done = is_at_end || until >= period.end;
-                let percent = if is_done { 100 } else { (100 * until.ms_since(scan.start) / length_ms).min(99) as u8 };
+                let percent = if is_done { 100 } else { (100 * until.ms_since(start) / length_ms).min(99) as u8 };
                 if percent == recorded && !is_done {
                     continue;
                 }

@@ -1,13 +1,11 @@
-//! Reports computed from journal records.
+//! Reports that list journal records.
 
-use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cdrs::CdrKind;
-use mpss_domain::accounting::clearing::{ClearingKind, Detail};
 use mpss_domain::state::journal::{JournalBody, PostingReason};
-use mpss_domain::{BusinessDay, JournalRecord, LedgerAccount, Money, State};
+use mpss_domain::{BusinessDay, JournalRecord, LedgerAccount, Money};
 
-use super::{ALL_ACCOUNTS, Contribution, Scope};
-use crate::accounting::csv_writer::{CsvWriter, Field, fen, optional, time, trusted, untrusted};
+use super::{ALL_ACCOUNTS, Scope};
+use crate::accounting::csv_writer::{CsvWriter, Field, fen, optional, time, trusted};
 
 /// Time limit for a refund to reach the subscriber, in ms. After it, a rail's call is left to reconciliation.
 const REFUND_MS: u64 = 24 * 3_600_000;
@@ -72,49 +70,6 @@ pub(in crate::accounting) fn describe(reason: &PostingReason) -> (&'static str, 
         PostingReason::Bonus(id) => ("bonus", trusted(id)),
         PostingReason::OpeningBalance(import) => ("migration", trusted(import)),
     }
-}
-
-pub(super) fn fees(record: &JournalRecord, state: &State) -> Option<Contribution> {
-    let JournalBody::Cleared(line) = &record.body else { return None };
-    let (Counterparty::Sp(sp), Detail::Order { product, .. }) = (&line.counterparty, line.detail) else { return None };
-    let (amount, fee) = (line.amount.as_fen(), line.fee.as_fen());
-    let sums = match line.kind {
-        ClearingKind::Sale => [amount, 0, fee],
-        ClearingKind::Reversal | ClearingKind::Refund => [0, amount, -fee],
-        _ => return None,
-    };
-    let name = state.sp(*sp).map_or("", |sp| &sp.name);
-    let title = state.product(product).map_or("", |product| &product.terms().title);
-    Some((vec![trusted(sp), untrusted(name), trusted(product), untrusted(title)], sums))
-}
-
-/// Uses postings, so that each day's total is the movement of `channel_fees` before the year-end closing.
-pub(super) fn channel_fees(record: &JournalRecord, _: &State) -> Option<Contribution> {
-    let JournalBody::Posted { reason, postings, .. } = &record.body else { return None };
-    if matches!(reason, PostingReason::YearEnd(_)) {
-        return None;
-    }
-    let fees = postings.iter().filter(|(account, _)| *account == LedgerAccount::ChannelFees);
-    let fee = fees.map(|(_, amount)| amount.as_fen()).reduce(|sum, fee| sum + fee)?;
-    let (contra, _) = postings.iter().find(|(account, _)| *account != LedgerAccount::ChannelFees)?;
-    let sums = if matches!(reason, PostingReason::Fee(_)) { [fee, 0, fee] } else { [0, fee, fee] };
-    Some((vec![trusted(record.at.business_day()), trusted(contra)], sums))
-}
-
-/// Uses CDRs, so that provincial reports sum to the national total: each purchase counts at the buyer's home province.
-pub(super) fn turnover(record: &JournalRecord, state: &State) -> Option<Contribution> {
-    let JournalBody::Charged(cdr) = &record.body else { return None };
-    let sums = match cdr.kind {
-        CdrKind::Charge | CdrKind::Free => [1, cdr.amount.as_fen(), 0],
-        CdrKind::Reversal | CdrKind::Refund => [0, 0, cdr.amount.as_fen()],
-        _ => return None,
-    };
-    let application = optional(
-        cdr.product_details.map(|product_details| product_details.application.name()).or(cdr.is_upp.then_some("upp")),
-    );
-    let channel = optional(cdr.product_details.map(|product_details| product_details.channel.name()));
-    let [home, serving] = [state.province(), cdr.serving].map(|province| untrusted(&province.to_string()));
-    Some((vec![application, channel, home, serving, trusted(cdr.account.name())], sums))
 }
 
 pub(super) fn refund_time(record: &JournalRecord, _: &Scope, writer: &mut CsvWriter) {

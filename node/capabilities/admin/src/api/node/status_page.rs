@@ -8,7 +8,6 @@ use axum::extract::State;
 use axum::response::Response;
 use mpss_api::access::{Route, route};
 use mpss_api::api_state::ApiState;
-use mpss_api::daily_sales::DailySales;
 use mpss_api::html::html;
 use mpss_client::{ReplicaInfo, StorageResponse, byte_size};
 use mpss_domain::{RowCounts, State as ProvinceState};
@@ -34,7 +33,8 @@ struct NodePage<'a> {
     term: u64,
     version: String,
     index: u64,
-    today: DailySales,
+    orders_today: u64,
+    sold_today: mpss_values::Yuan,
     wallets: String,
     /// `true` if the page explains that only the leader knows the health of some replicas.
     explains: bool,
@@ -132,6 +132,7 @@ pub(crate) async fn show(State(api): State<ApiState>) -> Response {
     // Read locally, so that the page also works without a leader.
     let state = api.context.replica.view();
     let books = state.trial_balance();
+    let (orders_today, sold_today) = state.sales_today();
     let in_wallets = books.lines.iter().filter(|line| line.name == "wallets").map(|line| line.credit - line.debit);
     let (zh, en) = (api.here().name_zh(), api.here().name_en());
     let storage = super::storage::report(&api.context);
@@ -145,7 +146,8 @@ pub(crate) async fn show(State(api): State<ApiState>) -> Response {
         term,
         version: state.version().to_string(),
         index: state.index(),
-        today: api.today.today(&state, api.wall_time(), api.context.env.clock.monotonic()),
+        orders_today,
+        sold_today: mpss_values::Yuan(sold_today),
         wallets: YuanSum(in_wallets.sum()).to_string(),
         explains: cluster.replicas.iter().any(|replica| replica.health == ReplicaCondition::Unknown),
         balanced: books.debits == books.credits,

@@ -15,8 +15,8 @@ use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{
-    Account, AccountSelector, Effect, EffectId, JournalRecord, Money, Msisdn, Order, OrderId, OrderStatus,
-    PaymentStatus, ProvinceId, State as ProvinceState,
+    Account, AccountSelector, Effect, JournalRecord, Money, Msisdn, Order, OrderId, OrderStatus, PaymentStatus,
+    ProvinceId, State as ProvinceState,
 };
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
@@ -244,16 +244,15 @@ fn seen_at_home(
 
 /// Returns the account's payments that await a bank, the ISMP or the UPP. They are not in its statement yet.
 fn pending_payments(state: &ProvinceState, account: &Account) -> Vec<RecentPurchase> {
-    if state.link(account.id).is_none_or(|link| link.open_calls == 0) {
-        return Vec::new();
-    }
+    let open_calls = state.link(account.id).map_or(0, |link| link.open_calls as usize);
     // A pending call is among the newest effects, behind any backlog of SMS to the members of a company.
-    let calls = state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
+    let calls = state.newest_effects().filter_map(|row| match row.effect {
         Effect::Call { call, .. } => state.call(call),
         _ => None,
     });
-    let ids: BTreeSet<_> =
-        calls.filter(|call| call.account == account.id).filter_map(|call| call.subject.payment()).collect();
+    let mut seen = BTreeSet::new();
+    let own = calls.filter(|call| call.account == account.id && !call.phase.is_final() && seen.insert(call.id));
+    let ids: BTreeSet<_> = own.take(open_calls).filter_map(|call| call.subject.payment()).collect();
     let pending = ids.into_iter().filter_map(|id| state.payment(id)).filter(|row| row.status == PaymentStatus::Pending);
     pending
         .filter_map(|payment| {

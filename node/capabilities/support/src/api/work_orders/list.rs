@@ -86,20 +86,30 @@ impl Filter {
     }
 
     /// Returns this province's work orders in the order of the page, with one beyond the limit if there are more.
-    fn select(&self, state: &ProvinceState, reader: &Participant, now: LogTime) -> Vec<(u64, WorkOrderResponse)> {
+    fn select<'a>(
+        &self,
+        state: &'a ProvinceState,
+        reader: &Participant,
+        now: LogTime,
+    ) -> Vec<(u64, WorkOrderResponse)> {
         // A customer's own work orders take the place of the number, so that an SP cannot search by its buyers' numbers.
         let linked = reader.customer().or(self.msisdn.map(Customer::Subscriber)).or(self.sp.map(Customer::Merchant));
-        let mut rows: Vec<&WorkOrder> = match linked {
-            Some(customer) => state.work_orders_linked_to(customer).collect(),
-            None if self.view == values::WorkOrderView::All => state.work_orders().collect(),
-            None => state.open_work_orders().collect(),
+        let is_open = self.view != values::WorkOrderView::All || self.status.is_some_and(WorkOrderStatus::is_open);
+        let sorted = |mut rows: Vec<&'a WorkOrder>| {
+            rows.sort_unstable_by_key(|row| self.position(row.id));
+            rows.into_iter()
         };
-        rows.retain(|row| match reader {
+        let rows: Box<dyn Iterator<Item = &WorkOrder> + '_> = match linked {
+            Some(customer) => Box::new(sorted(state.work_orders_linked_to(customer).collect())),
+            None if is_open => Box::new(sorted(state.open_work_orders().collect())),
+            // The closed ones accumulate for years, so they are read only until the page is full.
+            None => Box::new(state.work_orders_before(self.cursor)),
+        };
+        let rows = rows.filter(|row| match reader {
             Participant::Staff(user) => self.matches(row) && self.is_in_view(state, row, user, now),
             Participant::Customer(_) => self.matches(row),
         });
-        rows.sort_unstable_by_key(|row| self.position(row.id));
-        let shown = rows.into_iter().filter_map(|row| {
+        let shown = rows.filter_map(|row| {
             let document = documents::summary(state, row, reader, now)?;
             self.kind.is_none_or(|kind| document.kind == kind.into()).then(|| (self.position(row.id), document))
         });

@@ -13,6 +13,7 @@ mod cash;
 mod custody;
 mod files;
 mod ledger;
+mod report_costs;
 mod service_levels;
 mod settlements;
 mod staff;
