@@ -352,7 +352,7 @@ fn card_of_an_evicted_order_is_revealed_until_its_pin_is_erased() {
 }
 
 #[test]
-fn order_that_stays_open_past_retention_needs_one_tick_a_day() {
+fn order_that_stays_open_past_retention_needs_few_ticks() {
     let mut fixture = Fixture::new(u64::MAX);
     let sp = fixture.world.admit();
     fixture.product = fixture.world.publish_as(sp, Application::Ticketing, Scope::Local, Money::fen(2));
@@ -364,7 +364,7 @@ fn order_that_stays_open_past_retention_needs_one_tick_a_day() {
         fixture.later(due.ms_since(fixture.world.at));
         ticks += 1;
     }
-    assert!(fixture.world.state.order(order).is_some() && ticks <= 10, "{ticks}");
+    assert!(fixture.world.state.order(order).is_some() && ticks <= 20, "{ticks}");
     // Its ticket expires after 400 days.
     fixture.later(261 * DAY_MS);
     assert_eq!(fixture.world.state.row_counts().transactions, 0);

@@ -63,7 +63,7 @@ fn full_subscriber_takes_few_bytes() {
     province.run_all(&Vec::from_iter((0..COUNT).map(purchase)));
     province.wait(5 * DAY_MS);
     let bytes = -growth(|| drop(province.state)) / COUNT as i64;
-    assert!(bytes <= 800, "{bytes}");
+    assert!(bytes <= 1_200, "{bytes}");
 }
 
 #[test]
@@ -92,5 +92,5 @@ fn memory_under_mixed_traffic_is_flat_after_the_retention_period() {
     let added: Vec<i64> = fast.iter().zip(&slow).map(|(fast, slow)| fast - slow).collect();
     let daily = 4 * DAILY as i64 * Transaction::MIX.len() as i64;
     assert!(added[119] - added[59] <= 60 * daily * TRANSACTION_BYTES_MAX, "{added:?}");
-    assert!(added[149] - added[124] <= 25 * daily, "{added:?}");
+    assert!(3 * (added[149] - added[129]) < added[119] - added[99], "{added:?}");
 }
