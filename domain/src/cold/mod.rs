@@ -15,6 +15,7 @@ pub(crate) mod check;
 pub(crate) mod evict;
 pub(crate) mod keys;
 pub(crate) mod losses;
+mod natural_key_index;
 pub(crate) mod natural_keys;
 pub(crate) mod pins;
 mod prove;
@@ -28,7 +29,7 @@ mod store;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::natural_keys::NaturalKey;
+pub use self::natural_key_index::NaturalKey;
 pub use self::prove::{ColdJournal, NotOnDisk};
 pub use self::recall::{Proof, Recall};
 pub use self::store::{Block, ColdRecord, ColdStoreKind, Digest};
@@ -154,7 +155,7 @@ pub(crate) struct ColdRows {
     /// The transaction's key and the serial of each call evicted with it, until a block holds this pointer.
     call_pointers: Table<u64, (u64, u64), 64>,
     pins: Table<u64, Vec<Pin>, 32>,
-    natural_keys: natural_keys::NaturalKeyIndex,
+    natural_keys: natural_key_index::NaturalKeyIndex,
     /// Totals of evicted orders for the last [`rows::SALES_DAYS`] days.
     sales: Table<(BusinessDay, SpId), Sales, 64>,
     pub(crate) replies: replies::Replies,

@@ -5,6 +5,7 @@ use crate::base::ids::IssuedId;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, ProvinceId, SpId};
 use crate::base::time::LogTime;
 use crate::compliance::blocklist::{BlocklistEntry, BlocklistMode, BlocklistTarget, Flow, Party};
+use crate::compliance::persons::queries::person_head;
 use crate::rails::funding::FundingSource;
 use crate::staff::{Permission, Principal};
 use crate::state::State;
@@ -156,7 +157,7 @@ pub(super) fn parties_of_customer(state: &State, code: CustomerCode) -> impl Ite
 
 /// Returns the keys of a customer's verified identity.
 pub(super) fn parties_of_person(state: &State, code: CustomerCode) -> impl Iterator<Item = Party> + use<> {
-    let identity = state.person_head(code);
+    let identity = person_head(state, code);
     let national = identity.and_then(|identity| identity.national_code).map(Party::NationalCode);
     identity.map(|identity| Party::Person(identity.key)).into_iter().chain(national)
 }

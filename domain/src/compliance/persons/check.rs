@@ -1,5 +1,6 @@
 //! Invariants of persons.
 
+use crate::compliance::persons::queries::person_head;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -18,7 +19,7 @@ pub(crate) fn check_persons(state: &State) -> Result<(), String> {
         if rows.codes.get(&person.identity.key) != Some(code) || !is_indexed {
             return Err(format!("the person {code} is not indexed"));
         }
-        let head = state.person_head(code).map(|head| (head.is_lapsed, head.key, head.national_code));
+        let head = person_head(state, code).map(|head| (head.is_lapsed, head.key, head.national_code));
         if head != Some((person.is_lapsed, person.identity.key, person.identity.national_code)) {
             return Err(format!("the first fields of the person {code} are misread"));
         }

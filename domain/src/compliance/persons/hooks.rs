@@ -1,5 +1,6 @@
 //! The spending limits of the control step, and the other calls that movements of an account make.
 
+use crate::compliance::persons::queries::person_head;
 use mpss_mutants::mutant;
 
 use crate::accounts::Tier;
@@ -80,7 +81,7 @@ pub(crate) fn check_debit(state: &State, debit: &DebitFacts) -> Result<(), Refus
         spending.is_some_and(|spending| spending.used + amount > spending.limit)
     };
     // An expired document must not allow more than a valid one.
-    let lapsed = state.person_head(payer.customer_code).filter(|person| person.is_lapsed);
+    let lapsed = person_head(state, payer.customer_code).filter(|person| person.is_lapsed);
     let lapsed = lapsed.and_then(|_| state.person_with_code(payer.customer_code));
     if exceeds(payer.tier) || lapsed.is_some_and(|person| exceeds(person.granted)) {
         return Err(if payer.tier == Tier::Full { Refusal::YearlyLimitExceeded } else { Refusal::IdentityRequired });
@@ -131,7 +132,7 @@ pub(crate) fn uncount_debit(state: &mut State, msisdn: Msisdn, route: Route, amo
 /// Schedules a review of the number's person, because an opened or closed account may end or start the retention period.
 pub(crate) fn on_account_opened_or_closed(state: &mut State, msisdn: Msisdn) {
     let code = state.subscriber(msisdn).map(|owner| owner.customer_code);
-    if let Some(code) = code.filter(|code| state.person_head(*code).is_some()) {
+    if let Some(code) = code.filter(|code| person_head(state, *code).is_some()) {
         state.timers.insert(Timer::new(state.now, TimerKind::Person(code)), ());
     }
 }

@@ -13,7 +13,7 @@ pub(crate) mod check;
 pub(crate) mod hooks;
 pub(crate) mod lowering;
 pub(crate) mod national;
-mod queries;
+pub(crate) mod queries;
 pub(crate) mod review;
 pub(crate) mod rows;
 pub(crate) mod verify;

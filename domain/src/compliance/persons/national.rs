@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::customer_code::{NationalCode, PublicCode};
 use crate::base::ids::CustomerCode;
+use crate::compliance::persons::queries::person_head;
 use crate::compliance::persons::{NationalKey, Person, PersonKey};
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -71,7 +72,7 @@ impl State {
     /// Returns the code to show for a customer: the national one if there is one.
     #[must_use]
     pub fn public_code(&self, code: CustomerCode) -> PublicCode {
-        let national = self.person_head(code).and_then(|person| person.national_code);
+        let national = person_head(self, code).and_then(|person| person.national_code);
         national.map_or(PublicCode::Provincial(code), PublicCode::National)
     }
 

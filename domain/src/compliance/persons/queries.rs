@@ -24,11 +24,7 @@ impl State {
     /// Returns the key of the person with this customer code.
     #[must_use]
     pub fn person_by_code(&self, code: CustomerCode) -> Option<PersonKey> {
-        Some(self.person_head(code)?.key)
-    }
-
-    pub(crate) fn person_head(&self, code: CustomerCode) -> Option<PersonHead> {
-        self.compliance.persons.by_code.get_prefix(&code)
+        Some(person_head(self, code)?.key)
     }
 
     /// Returns the key of the person for whom a number is verified.
@@ -80,4 +76,9 @@ impl State {
         let failures = attempts::used(self, day, msisdn, Attempt::VerificationFailed);
         self.compliance.policy.persons.failures_max.saturating_sub(failures)
     }
+}
+
+/// Returns the fields of a person that every payment reads, without decoding the others.
+pub(crate) fn person_head(state: &State, code: CustomerCode) -> Option<PersonHead> {
+    state.compliance.persons.by_code.get_prefix(&code)
 }

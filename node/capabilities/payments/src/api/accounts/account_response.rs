@@ -1,12 +1,12 @@
 //! Conversion of an account to its API response.
 
 use mpss_client::AccountResponse;
-use mpss_client::WithdrawalInfo;
 use mpss_core::balance::wallet_balance;
 use mpss_core::context::Context;
-use mpss_domain::accounts::withdrawal::WithdrawalSummary;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{Account, AccountStatus, BusinessDay, Money, ProvinceId, State};
+
+use super::withdrawals::withdrawal_info;
 
 /// Describes `account` on `today` at `log_index`, with the per-payment and daily limit that apply. The balance is
 /// included only if the platform holds the funds (`is_held_here`).
@@ -51,10 +51,6 @@ pub(crate) fn current_account(state: &State, account: &Account, today: BusinessD
         withdrawal: state.newest_withdrawal(account.id).map(withdrawal_info),
         ..account_response(account, state.limits_of(account), state.link(account.id).is_none(), today, state.index())
     }
-}
-
-pub(super) fn withdrawal_info(WithdrawalSummary { id, amount, kind, status }: WithdrawalSummary) -> WithdrawalInfo {
-    WithdrawalInfo { withdrawal_id: id.into(), amount: amount.into(), kind: kind.into(), status: status.into() }
 }
 
 /// Adds the amounts of a wallet that the UPP keeps. The balance is left out if the UPP does not report it.

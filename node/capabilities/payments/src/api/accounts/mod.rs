@@ -20,7 +20,8 @@ use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
 
-use self::account_response::{account_response, add_upp_balance, current_account, withdrawal_info};
+use self::account_response::{account_response, add_upp_balance, current_account};
+use self::withdrawals::withdrawal_info;
 
 pub(crate) mod account_response;
 pub(crate) mod lines;
@@ -30,6 +31,7 @@ pub(crate) mod subscribers;
 pub(crate) mod top_ups;
 pub(crate) mod transfers;
 pub(crate) mod upp_wallet;
+mod withdrawals;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
