@@ -3,14 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::cdrs::CdrKind;
-use crate::accounting::clearing::ClearingKind;
-use crate::accounting::counterparty::Counterparty;
 use crate::ledger::LedgerAccount;
-use crate::state::journal::JournalBody;
 
 /// The ledger accounts of [`Topic::BackOffice`]. No purchase posts to them unless it fails.
-const BACK_OFFICE: [LedgerAccount; 14] = [
+pub(super) const BACK_OFFICE: [LedgerAccount; 14] = [
     LedgerAccount::Suspense,
     LedgerAccount::SettlementAccount,
     LedgerAccount::PayoutsInFlight,
@@ -57,22 +53,6 @@ impl Topic {
             return Some(Self::Tax);
         }
         BACK_OFFICE.iter().any(|account| account.to_string() == name).then_some(Self::BackOffice)
-    }
-
-    pub(super) fn includes(self, body: &JournalBody) -> bool {
-        match (self, body) {
-            (Self::RefundCdrs, JournalBody::Charged(cdr)) => cdr.kind == CdrKind::Refund,
-            (Self::SpRefunds, JournalBody::Cleared(entry)) => {
-                entry.kind == ClearingKind::Refund && matches!(entry.counterparty, Counterparty::Sp(_))
-            }
-            (Self::Tax, JournalBody::Posted { postings, .. }) => {
-                postings.iter().any(|(account, _)| matches!(account, LedgerAccount::TaxPayable))
-            }
-            (Self::BackOffice, JournalBody::Posted { postings, .. }) => {
-                postings.iter().any(|(account, _)| BACK_OFFICE.contains(account))
-            }
-            _ => false,
-        }
     }
 }
 
