@@ -14,7 +14,7 @@ use mpss_config::Settings;
 use mpss_core::context::Context;
 use mpss_core::external::ExternalSystems;
 use mpss_domain::cold::ColdRef;
-use mpss_domain::{OrderId, PaymentId, ProvinceId, State};
+use mpss_domain::{ProvinceId, State};
 use mpss_harness::launcher::credentials;
 use mpss_http::{ServeOptions, serve_on};
 use mpss_routing::HttpPeers;
@@ -70,10 +70,8 @@ struct MachineState {
     changes: AtomicU64,
     /// End of the disk stall, in ms since the start of the run.
     stalled_until_ms: AtomicU64,
-    /// All orders that were ever in memory.
-    orders: Mutex<BTreeSet<OrderId>>,
-    /// All payments that were ever in memory.
-    payments: Mutex<BTreeSet<PaymentId>>,
+    /// All orders, payments and transfers that were ever in memory.
+    transactions: Mutex<BTreeSet<ColdRef>>,
 }
 
 impl ApplyObserver for MachineState {
@@ -82,8 +80,10 @@ impl ApplyObserver for MachineState {
     }
 
     fn installed(&self, state: &State) {
-        self.orders.lock().extend(state.orders().map(|order| order.id));
-        self.payments.lock().extend(state.payments().map(|payment| payment.id));
+        let mut transactions = self.transactions.lock();
+        transactions.extend(state.orders().map(|order| ColdRef::from(order.id)));
+        transactions.extend(state.payments().map(|payment| ColdRef::from(payment.id)));
+        transactions.extend(state.transfers().map(|transfer| ColdRef::from(transfer.id)));
     }
 }
 
@@ -244,13 +244,12 @@ impl Machine {
         self.shared.running.lock().as_ref().map(|running| running.context.replica.read(query))
     }
 
-    /// Returns the replicated state with all evicted orders and payments read back from disk.
+    /// Returns the replicated state with all evicted orders, payments and transfers read back from disk.
     ///
     /// # Errors
     /// Fails if no process is running or a row is not on disk.
     pub fn state_with_cold_rows(&self) -> Result<State, String> {
-        let mut rows: Vec<ColdRef> = self.shared.orders.lock().iter().copied().map(ColdRef::from).collect();
-        rows.extend(self.shared.payments.lock().iter().copied().map(ColdRef::from));
+        let rows: Vec<ColdRef> = self.shared.transactions.lock().iter().copied().collect();
         let running = self.shared.running.lock();
         let replica = &running.as_ref().ok_or("no process is running")?.context.replica;
         replica.view().with_cold_rows(&rows, replica.journal_store()).map_err(|error| error.to_string())
