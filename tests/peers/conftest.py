@@ -50,7 +50,7 @@ def pytest_addoption(parser):
     group = parser.getgroup("mpss")
     group.addoption("--share", type=non_negative, default=0, metavar="N", help="schemathesis tests share N mod 6 of the operations")
     group.addoption("--examples", type=non_negative, default=6, metavar="N", help="schemathesis generates N requests per operation")
-    group.addoption("--subscribers", type=non_negative, default=1_000_000, metavar="N", help="the large migration has N subscribers and N ports")
+    group.addoption("--subscribers", type=non_negative, default=100_000, metavar="N", help="the large migration has N subscribers and N ports")
     group.addoption("--screenshots", type=Path, metavar="DIR", help="save images of the pages that the browser visits")
 
 

@@ -81,6 +81,8 @@ class Migration:
 
     def __init__(self, mpss, stack, subscribers):
         self.mpss, self.subscribers, self.old = mpss, subscribers, Path("old")
+        # The peak resident memory of `mpss import`.
+        self.import_mib = 0
         self.old.mkdir()
         write_with_postgresql(self.old, subscribers)
         rows_of = lambda name: list(csv.reader((self.old / name).read_text().splitlines()))
@@ -93,8 +95,15 @@ class Migration:
 
     def run(self, *arguments):
         """Runs a command as the operator, and returns its exit code and its JSON result."""
-        done = subprocess.run([self.mpss, *arguments, "--json"], stdout=subprocess.PIPE, text=True, env=os.environ | self.environment)
-        return done.returncode, json.loads(done.stdout)
+        with subprocess.Popen([self.mpss, *arguments, "--json"], stdout=subprocess.PIPE, env=os.environ | self.environment) as child:
+            while True:
+                # The peak in a child's resource usage would include this process, from before `exec`.
+                peak = re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{child.pid}/status").read_text())
+                if peak and arguments[0] == "import":
+                    self.import_mib = max(self.import_mib, int(peak[1]) >> 10)
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    output, _ = child.communicate(timeout=0.1)
+                    return child.returncode, json.loads(output)
 
     def run_ok(self, *arguments):
         code, result = self.run(*arguments)
@@ -173,7 +182,8 @@ def test_import_survives_two_killed_leaders_and_its_own_end(migration):
 
     started = time.monotonic()
     done = migration.run_ok("import", migration.old)["import"]
-    print(f"continued at page {interrupted['processed']} of {interrupted['pages']}, and finished in {time.monotonic() - started:.0f} s")
+    print(f"continued at page {interrupted['processed']} of {interrupted['pages']}, and finished in {time.monotonic() - started:.0f} s, within {migration.import_mib} MiB")
+    assert migration.import_mib < 256
     expect("the import", (done["status"], done["applied"]), ("finished", done["total"]))
     expect("the ledger", (migration.debit("migration"), migration.debit("wallets")), (totals["accounts"][1] + totals["sps"][1], -totals["accounts"][1]))
     results = duckdb.sql(f"SELECT result, count(DISTINCT id) FROM '{migration.old}/result.csv' GROUP BY 1").fetchall()
@@ -185,7 +195,9 @@ def test_no_blob_or_log_has_a_hash_a_name_or_an_id_number(migration):
     with open(migration.old / "subscribers.csv", encoding="gb18030") as file:
         first = next(csv.DictReader(file))
     expect("the first name", first["full_name"], NAME)
-    expect("blobs", [path for path in Path("44").glob("data-*/blobs/**/*") if path.is_file() and path.stat().st_size > 4096], [])
+    # The stores are encrypted, so only their size can show that they have no file.
+    sizes = [sum(path.stat().st_size for path in store.rglob("*") if path.is_file()) for store in Path().glob("data-44-*/blobs")]
+    expect("the blob stores are empty", [size < 4096 for size in sizes], [True] * 3)
     expect("secrets in the logs", occurrences([first["password_hash"], NAME, first["id_number"]], contents_of(Path().glob("*.log"))), [])
 
 
@@ -210,7 +222,7 @@ def test_export_has_no_difference_from_the_source(migration):
         "sps": (f"id, {sp} FROM {mapped('sps')}", f"legacy_id, {sp} FROM {table('out/sps.csv')}"),
     }
     for name, (source, export) in pairs.items():
-        expect(f"the rows of {name}", duckdb.sql(f"SELECT count(*) FROM (SELECT {export})").fetchone()[0], migration.totals[name][0])
+        expect(f"the rows of {name}", duckdb.sql(f"SELECT count(*) FROM (SELECT {export})").fetchall(), [(migration.totals[name][0],)])
         expect(f"the differences in {name}", duckdb.sql(f"SELECT {source} EXCEPT ALL SELECT {export} LIMIT 3").fetchall(), [])
     # The export is itself a valid import, but for the subscribers who are already here.
     if migration.subscribers <= 5_000:

@@ -67,6 +67,19 @@ fn full_subscriber_takes_few_bytes() {
 }
 
 #[test]
+fn imported_subscriber_takes_at_most_a_tenth_more_than_an_opened_one() {
+    const COUNT: u64 = 8_192;
+    let [opened, imported] = [Province::add_subscribers, Province::import_subscribers].map(|add| {
+        let mut province = Province::new(write_uncounted);
+        add(&mut province, 0..COUNT, |subscriber| subscriber % 2 == 0);
+        province.wait(5 * DAY_MS);
+        -growth(|| drop(province.state)) / COUNT as i64
+    });
+    eprintln!("TEMP {imported} {opened}");
+    assert!(10 * imported <= 11 * opened, "{imported} bytes against {opened}");
+}
+
+#[test]
 fn memory_under_mixed_traffic_is_flat_after_the_retention_period() {
     const DAILY: u64 = 8;
     // As above, the difference between two rates leaves out the rows of the days.

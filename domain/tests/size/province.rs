@@ -2,11 +2,15 @@
 
 use std::ops::Range;
 
+use mpss_domain::accounts::password::{LegacyHashing, LegacyScheme};
 use mpss_domain::accounts::{Language, Tier};
 use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::{ColdPolicy, Recall};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding, IdentitySource, PersonKey};
+use mpss_domain::migration::{
+    CHAIN_END, ImportPage, ImportSummary, ImportTotals, ImportedAccount, ImportedSubscriber, chain_link,
+};
 use mpss_domain::policy::{ApplyPolicy, PolicySetting, PolicyValue};
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::rails::call::{CallReport, CallResult, CallStep, Subject};
@@ -237,6 +241,31 @@ impl Province {
         }
     }
 
+    /// Imports the subscribers that [`Self::add_subscribers`] adds, each with a password hash and a salt of 16 bytes.
+    pub(crate) fn import_subscribers(&mut self, subscribers: Range<u64>, has_card: fn(u64) -> bool) {
+        let rows = Vec::from_iter(subscribers.map(|subscriber| imported(subscriber, has_card(subscriber))));
+        let pages = rows.len().div_ceil(BATCH);
+        let link = |index: usize| (index..pages).fold(CHAIN_END, |rest, _| chain_link(&[1; 32], &rest));
+        let summary = ImportSummary {
+            source: "old".parse().expect("a name"),
+            cut_off: START,
+            manifest: [1; 32],
+            files: Vec::new(),
+            sp_file: None,
+            totals: ImportTotals::default(),
+            pages: pages as u32,
+            chain: link(0),
+        };
+        self.run(Command::StartImport(Box::new(command::StartImport { summary })));
+        for (index, rows) in rows.chunks(BATCH).enumerate() {
+            let page = ImportPage { subscribers: rows.to_vec(), ..ImportPage::default() };
+            let rest = link(index + 1);
+            let command = command::ApplyImportPage { import: 1, index: index as u32, digest: [1; 32], rest, page };
+            self.run(Command::ApplyImportPage(Box::new(command)));
+        }
+        assert_eq!(self.state.imports()[0].applied.subscribers, rows.len() as u64);
+    }
+
     pub(crate) fn wallet(&self, subscriber: u64) -> AccountId {
         let wallet = self.state.select_account(number(subscriber), AccountSelector::Kind(AccountKind::StoredValue));
         wallet.expect("the subscriber was added").id
@@ -264,27 +293,69 @@ impl Province {
     }
 }
 
-fn verification(subscriber: u64) -> Command {
-    let identity = Identity {
+fn imported(subscriber: u64, has_card: bool) -> ImportedSubscriber {
+    let account = |funding: Option<FundingSource>| {
+        let balance = if funding.is_none() { Money::yuan(900) } else { Money::ZERO };
+        ImportedAccount {
+            legacy_id: format!("{subscriber}-{:?}", funding.as_ref().map(FundingSource::account_kind)),
+            funding,
+            frozen_by: None,
+            balance,
+            cash: balance,
+            per_payment_limit: None,
+            daily_limit: None,
+            opened_on: START.business_day(),
+        }
+    };
+    let card = has_card.then(|| Some(FundingSource::Card(Box::new(card(subscriber)))));
+    let hashing = LegacyHashing { scheme: LegacyScheme::Md5SaltLast, salt: [7; 16].into() };
+    ImportedSubscriber {
+        msisdn: number(subscriber),
+        tier: Tier::Basic,
+        language: Language::Chinese,
+        verifier: PasswordVerifier { pepper: 1, salt: [7; 16], tag: [9; 32], legacy: Some(Box::new(hashing)) },
+        identity: Some(identity(subscriber)),
+        is_lost: false,
+        spent: Money::ZERO,
+        spent_in_year: Money::ZERO,
+        default_kind: AccountKind::StoredValue,
+        accounts: [None, Some(FundingSource::PhoneBill(Billing::Postpaid))]
+            .into_iter()
+            .chain(card)
+            .map(account)
+            .collect(),
+    }
+}
+
+fn identity(subscriber: u64) -> Identity {
+    Identity {
         key: PersonKey(scrambled(subscriber)),
         national_code: Some(NationalCode::of_digest(scrambled(subscriber))),
         data_key: EncryptedPersonKey::new(vec![1; CIPHERTEXT_BYTES]),
         data: EncryptedIdentity::new(vec![2; CIPHERTEXT_BYTES]),
         valid_until: Some(START.plus_ms(3_000 * DAY_MS).business_day()),
-    };
+    }
+}
+
+fn verification(subscriber: u64) -> Command {
+    let identity = identity(subscriber);
     let finding = IdentityFinding::Confirmed(IdentitySource::ALL[..3].to_vec());
     Command::VerifyIdentity(Box::new(command::VerifyIdentity { msisdn: number(subscriber), identity, finding }))
 }
 
-fn binding(subscriber: u64, verifier: &PasswordVerifier) -> [Command; 2] {
-    let msisdn = number(subscriber);
-    let card = Card {
+fn card(subscriber: u64) -> Card {
+    Card {
         bank: "工商银行".into(),
         token: format!("{subscriber:024}"),
         last_four: "1234".into(),
         pre_freeze: false,
         bank_name: None,
-    };
+    }
+}
+
+fn binding(subscriber: u64, verifier: &PasswordVerifier) -> [Command; 2] {
+    let msisdn = number(subscriber);
+    let card = card(subscriber);
     let confirmation = command::ConfirmBinding {
         msisdn,
         code: 1,

@@ -116,3 +116,29 @@ fn compare(first: Occurrence, later: Occurrence, exceeds_numbers_max: bool) -> O
     };
     Some(FileError::new(file, later.line.into(), code, format!("{detail} {}", first.line)).in_column(column))
 }
+
+#[cfg(test)]
+mod tests {
+    use mpss_formats::migration::{FileEntry, Header, Part};
+
+    use super::*;
+
+    #[test]
+    fn rows_of_different_pages_are_compared() {
+        let file = FileKind::Subscribers;
+        let header = Header::parse(file, &FileEntry::of_utf8(&[], 0, 0), b"msisdn,tier,id_number\n").expect("a header");
+        let pages = [
+            "18900000001,full,1x\n18900000002,basic,2\n18900000002,basic,\n",
+            "18900000001,basic,\n18900000003,basic,1X\n18900000004,basic,2\n18900000005,basic,2\n",
+        ];
+        let mut repeats = Repeats::new("old".parse().expect("a name")).expect("temporary files");
+        for (page, (first_line, lines)) in [2, 5].into_iter().zip(pages).enumerate() {
+            let part = Part { header: Vec::new(), first_line, lines: lines.into() };
+            header.read(&part, |row| repeats.add(file, row.expect("a row"), page).expect("written"));
+        }
+        let mut errors = Vec::new();
+        repeats.finish(2, |error| errors.push((error.line, error.code))).expect("read");
+        errors.sort_unstable();
+        assert_eq!(errors, [(5, "duplicate"), (6, "tier_differs"), (8, "too_many_numbers")]);
+    }
+}
