@@ -231,19 +231,20 @@ fn port_skip_reason(state: &State, line: &PortedNumber) -> Option<SkipReason> {
 
 impl State {
     /// Returns the rows of a page that an import would skip now. It does not compare the subscribers with each other.
-    /// The page's ports are entered into this state, so call it on a clone.
     #[must_use]
-    pub fn check_import_page(&mut self, source: StaffName, cut_off: LogTime, page: &ImportPage) -> PageCheck {
+    pub fn check_import_page(&self, source: StaffName, cut_off: LogTime, page: &ImportPage) -> PageCheck {
+        // The page's ports decide which operator serves its subscribers. The copy shares all other rows.
+        let mut copy = self.clone();
         let mut ports = Vec::with_capacity(page.ports.len());
         for line in &page.ports {
-            let reason = port_skip_reason(self, line);
+            let reason = port_skip_reason(&copy, line);
             if reason.is_none() {
-                self.number_plan.ports.insert(line.msisdn, port_of(line));
+                copy.number_plan.ports.insert(line.msisdn, port_of(line));
             }
             ports.push(reason);
         }
-        let subscribers = page.subscribers.iter().map(|row| subscribers::skip_reason(self, source, cut_off, row));
-        let sps = page.sps.iter().map(|row| sps::skip_reason(self, source, row));
+        let subscribers = page.subscribers.iter().map(|row| subscribers::skip_reason(&copy, source, cut_off, row));
+        let sps = page.sps.iter().map(|row| sps::skip_reason(&copy, source, row));
         PageCheck { ports, subscribers: subscribers.collect(), sps: sps.collect() }
     }
 }

@@ -205,7 +205,7 @@ impl Runner {
         }
         if step.keyword == "see-check" {
             let source = "old".parse().expect("a name");
-            let found = self.state.clone().check_import_page(source, START, &self.import_draft.page);
+            let found = self.state.check_import_page(source, START, &self.import_draft.page);
             let reasons = [found.ports, found.subscribers, found.sps].concat();
             let names: Vec<_> = reasons.into_iter().map(|reason| reason.map_or("none", SkipReason::name)).collect();
             return same("the check", names.join(",").as_str(), step.name(0)?);

@@ -95,7 +95,8 @@ impl State {
     }
 
     /// Returns the log time at which a number's line last ended, or changed its owner or number.
-    pub(crate) fn owner_changed_at(&self, msisdn: Msisdn) -> Option<LogTime> {
+    #[must_use]
+    pub fn owner_changed_at(&self, msisdn: Msisdn) -> Option<LogTime> {
         self.accounts.lines.get(&msisdn)?.owner_changed_at
     }
 

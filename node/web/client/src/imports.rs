@@ -12,10 +12,13 @@ use crate::Request;
 #[serde(deny_unknown_fields)]
 pub struct ImportPart {
     /// The file's first line with its line break, in base64.
+    #[schema(example = "bXNpc2RuLG9wZXJhdG9yLGRhdGUK")]
     pub header: String,
     /// The number of the first of `lines`; the header is line 1.
+    #[schema(example = 2)]
     pub first_line: u32,
     /// Whole lines with their line breaks, in base64.
+    #[schema(example = "MTM5MDAwNTAwMDEsY2hpbmEtdGVsZWNvbSwyMDIwLTAxLTAxCg==")]
     pub lines: String,
 }
 
@@ -24,6 +27,7 @@ pub struct ImportPart {
 #[serde(deny_unknown_fields)]
 pub struct CheckImportPageRequest {
     /// The text of `manifest.toml`.
+    #[schema(example = "source = 'old'\ncut_off = 2026-01-01T00:00:00+08:00\nported = { rows = 1, sha256 = '9f2c…' }")]
     pub manifest: String,
     /// One part for each file of the manifest, in the order ported, subscribers, accounts, sps.
     pub parts: Vec<ImportPart>,
@@ -73,10 +77,12 @@ pub struct ImportPageCheck {
 #[serde(deny_unknown_fields)]
 pub struct StartImportRequest {
     /// The text of `manifest.toml`.
+    #[schema(example = "source = 'old'\ncut_off = 2026-01-01T00:00:00+08:00\nported = { rows = 1, sha256 = '9f2c…' }")]
     pub manifest: String,
     /// `receipt` of the last page.
     pub receipt: String,
     /// The 32-byte digests of all pages in order, in base64.
+    #[schema(example = "ypeBEsobvcr6wjGzmiPcTaeG7/gUfE5yuYB3ha/uSLs=")]
     pub page_digests: String,
 }
 
@@ -85,6 +91,7 @@ pub struct StartImportRequest {
 #[serde(deny_unknown_fields)]
 pub struct ImportKeysRequest {
     /// SHA-256 of `sps.csv`, in hexadecimal.
+    #[schema(example = "4da64b1c49fbebe4998eb0c43bd3838369ac274e2e2b0bff00db9a79390b6ae3")]
     pub sha256: String,
 }
 
@@ -97,10 +104,12 @@ pub struct ApplyImportPageRequest {
     /// The position of the page, from 0.
     pub index: u32,
     /// The text of `manifest.toml`.
+    #[schema(example = "source = 'old'\ncut_off = 2026-01-01T00:00:00+08:00\nported = { rows = 1, sha256 = '9f2c…' }")]
     pub manifest: String,
     /// The parts as they were checked.
     pub parts: Vec<ImportPart>,
     /// The hash chain's link for the following page, in base64.
+    #[schema(example = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=")]
     pub next_link: String,
 }
 

@@ -82,6 +82,7 @@ pub(super) fn restricted_calls(packages: &[Package]) -> Vec<String> {
         "node/core/src/accounting/cdr_files/recorder.rs",
         "node/core/src/actors/leadership.rs",
         "node/core/src/context.rs",
+        "node/core/src/home/password_check.rs",
         "node/core/src/jobs.rs",
         "node/core/src/nation/mod.rs",
         "node/core/src/serving/payment.rs",

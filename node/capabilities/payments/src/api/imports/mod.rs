@@ -107,7 +107,7 @@ async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     }
     let reader = RowReader::new(&api)?;
     let vault = api.card_cipher()?.clone();
-    let mut state = view(&api).await?;
+    let state = view(&api).await?;
     let work = move || {
         let page = read_page(&manifest, &input.parts)?;
         let earlier = input.receipt.as_deref().map(|text| Receipt::verify(&vault, text)).transpose()?;
@@ -197,9 +197,9 @@ async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         let command = ApplyImportPage { import, index, digest, rest, page: contents.rows.clone() };
         api.propose(call.request(key, &(import, index, digest)), Command::ApplyImportPage(Box::new(command))).await?;
     }
-    let mut state = view(&api).await?;
+    let state = view(&api).await?;
     let import = state.import(import).cloned().ok_or_else(|| Problem::refused(Refusal::ImportNotRunning))?;
-    let rows = aside(&api, move || contents.results(&mut state, &import)).await?;
+    let rows = aside(&api, move || contents.results(&state, &import)).await?;
     Ok(response::found(&ImportPageResult { rows }))
 }
 

@@ -167,7 +167,7 @@ impl Contents {
     }
 
     /// Returns the result of each account and SP of a page that `import` has processed.
-    pub(super) fn results(&self, state: &mut State, import: &Import) -> Vec<ImportRowResult> {
+    pub(super) fn results(&self, state: &State, import: &Import) -> Vec<ImportRowResult> {
         let source = import.summary.source;
         let found = state.check_import_page(source, import.summary.cut_off, &self.rows);
         let result = |file: FileKind, line: u64, legacy_id: &str, is_applied: bool, reason: Option<SkipReason>| {

@@ -7,7 +7,7 @@ use data_encoding::BASE64;
 use mpss_domain::migration::{CHAIN_END, ImportSummary, ImportTotals, chain_link};
 use mpss_domain::{LogTime, Money, Refusal};
 use mpss_formats::migration::{FileError, FileKind, Manifest, Page};
-use mpss_http::{ErrorCode, Problem};
+use mpss_http::Problem;
 use mpss_secrets::card_cipher::CardCipher;
 use serde::{Deserialize, Serialize};
 use sha2::digest::common::hazmat::SerializableState;
@@ -32,7 +32,7 @@ pub(super) struct Receipt {
 }
 
 fn invalid(detail: &'static str) -> Problem {
-    Problem::field(ErrorCode::InvalidValue, "receipt", detail)
+    Problem::refused(Refusal::ImportInvalid).with_field("receipt").with_detail(detail)
 }
 
 fn frame_of(manifest: &str, page: &Page) -> [u8; 32] {

@@ -92,9 +92,9 @@ async fn rows_other_than_those_of_the_manifest_are_neither_requested_nor_applied
     forged
         .start(&api, &json!(format!("{}.{signature}", BASE64.encode(edited.as_bytes()))))
         .await
-        .problem(400, "invalid_value");
+        .problem(422, "import_invalid");
     let receipt = honest.check(&api, true).await["receipt"].clone();
-    forged.start(&api, &receipt).await.problem(400, "invalid_value");
+    forged.start(&api, &receipt).await.problem(422, "import_invalid");
 
     honest.start(&api, &receipt).await.is(200);
     forged.apply(&api, "forged").await.problem(422, "import_not_approved");
