@@ -1,4 +1,4 @@
-//! Gathers the calls to one node that move money into batches (decision 1250).
+//! Gathers the calls to one node into batches (decision 1250).
 //!
 //! A call that finds the queue idle is sent at once. Later calls wait for the first reply of the previous batch, or for
 //! [`HOLD_MAX`]. Each caller gets its reply as soon as it arrives, so a slow call delays no other.
@@ -17,7 +17,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::http::{NoReply, NodeLink};
 use crate::peer::{PeerCall, PeerReply};
-use crate::wire::{BATCH_BYTES_MAX, BATCH_CALLS_MAX, BATCH_PATH, BatchCall, BatchReply, decode, encode_line};
+use crate::wire::{
+    BATCH_BYTES_MAX, BATCH_CALLS_MAX, BATCH_PATH, BatchCall, BatchReply, PURCHASE_PATH, decode, encode_line,
+};
 
 /// Maximum time for which a batch without a reply holds back the next one.
 const HOLD_MAX: Duration = Duration::from_millis(20);
@@ -66,8 +68,9 @@ impl Queue {
     /// Sends `call` in the next batch and waits at most `timeout`.
     pub(crate) async fn send(self: &Arc<Self>, call: &PeerCall, timeout: Duration) -> Result<PeerReply, NoReply> {
         let body = std::str::from_utf8(&call.body).map_err(|_| NoReply::NotSent)?.to_owned();
-        // Every message is JSON, so these headers say nothing.
-        let headers = call.headers.iter().filter(|(name, _)| name != "content-type" && name != "accept");
+        // Every message between provinces is JSON, but the public API checks the caller's media type.
+        let is_implied = |name: &str| call.path != PURCHASE_PATH && matches!(name, "content-type" | "accept");
+        let headers = call.headers.iter().filter(|(name, _)| !is_implied(name));
         let call = BatchCall { path: call.path.clone(), headers: headers.cloned().collect(), body };
         let line = encode_line(&call);
         let (reply, replied) = oneshot::channel();

@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 use crate::batch::Queue;
 use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
 use crate::response::{is_not_done, was_reached};
-use crate::wire::{BatchCall, FORWARDED_PATH, FORWARDED_REQUEST_HEADER, moves_money};
+use crate::wire::{BatchCall, FORWARDED_PATH, FORWARDED_REQUEST_HEADER, PURCHASE_PATH, moves_money};
 
 /// Maximum size of a response body, in bytes. A forwarded request can return an attachment of 5 MiB.
 pub const REPLY_BYTES_MAX: usize = 6 * 1024 * 1024;
@@ -111,15 +111,34 @@ pub struct HttpPeers {
 /// The nodes of a province, and which to try first.
 struct Nodes {
     urls: Vec<String>,
-    /// The queue of each node; empty if calls are not batched.
-    queues: Vec<Arc<Queue>>,
     /// Index of the node that the next call outside a batch tries first.
     first: AtomicUsize,
+    /// The batches of calls that move money; `None` if calls are not batched.
+    payments: Option<Lane>,
+    /// The batches of forwarded purchases. They are separate because any caller can make a purchase fail, and because
+    /// the journal keeps the hashes of a debit's batch, from which a forwarded password could be guessed.
+    purchases: Option<Lane>,
+}
+
+/// The batches of one kind to the nodes of a province.
+struct Lane {
+    /// The queue of each node.
+    queues: Vec<Arc<Queue>>,
     /// For each node, the monotonic time until which it gets no turn; zero if it needs no probe.
     avoided_until: Mutex<Vec<Duration>>,
 }
 
 impl Nodes {
+    /// Returns the lane of `call`, or `None` if it is a request of its own.
+    fn lane_of(&self, api: PeerApi, call: &PeerCall) -> Option<&Lane> {
+        match api {
+            PeerApi::Peer => self.payments.as_ref().filter(|_| moves_money(&call.method, &call.path)),
+            PeerApi::Public => self.purchases.as_ref().filter(|_| call.method == "POST" && call.path == PURCHASE_PATH),
+        }
+    }
+}
+
+impl Lane {
     /// Returns the node whose turn it is, and `true` if the call probes it. If all have failed recently, returns the one
     /// that failed first.
     fn turn(&self, now: Duration) -> (usize, bool) {
@@ -139,22 +158,29 @@ impl Nodes {
 /// Suspends a node's turns when dropped, unless the node has responded. A caller whose own timer fires first drops the
 /// call, and that must count too.
 struct Failure<'a> {
-    nodes: &'a Nodes,
+    /// `None` once the node has responded, and for a call outside a batch.
+    lane: Option<&'a Lane>,
     node: usize,
     clock: &'a dyn Clock,
-    has_failed: bool,
+    /// The monotonic time before which a drop means that the buyer has disconnected.
+    counts_from: Duration,
 }
 
 impl Failure<'_> {
+    const fn confirm(&mut self) {
+        self.counts_from = Duration::ZERO;
+    }
+
     const fn dismiss(&mut self) {
-        self.has_failed = false;
+        self.lane = None;
     }
 }
 
 impl Drop for Failure<'_> {
     fn drop(&mut self) {
-        if self.has_failed {
-            self.nodes.avoided_until.lock()[self.node] = self.clock.monotonic() + AVOIDED_FOR;
+        let now = self.clock.monotonic();
+        if let Some(lane) = self.lane.filter(|_| now >= self.counts_from) {
+            lane.avoided_until.lock()[self.node] = now + AVOIDED_FOR;
         }
     }
 }
@@ -186,8 +212,8 @@ impl HttpPeers {
         peers
     }
 
-    /// Gathers the calls that move money into batches, and spreads these over the nodes of a province. A province
-    /// that checks signatures accepts such calls in no other way.
+    /// Gathers forwarded purchases and the calls that move money into batches, and spreads these over the nodes of a
+    /// province. A province that checks signatures accepts a call that moves money in no other way.
     #[must_use]
     pub fn with_batches(self, spawner: Arc<dyn Spawner>) -> Self {
         let peers = Self { spawner: Some(spawner), ..self };
@@ -202,22 +228,25 @@ impl HttpPeers {
     }
 
     fn nodes(&self, province: ProvinceId, urls: ProvinceUrls) -> Nodes {
-        let queue = |url: &String| {
-            Some(Arc::new(Queue {
-                link: Arc::clone(&self.link),
-                clock: Arc::clone(&self.clock),
-                spawner: self.spawner.clone()?,
-                province,
-                url: url.clone(),
-                waiting: Mutex::default(),
-            }))
+        let lane = |spawner: &Arc<dyn Spawner>| {
+            let queue = |url: &String| {
+                Arc::new(Queue {
+                    link: Arc::clone(&self.link),
+                    clock: Arc::clone(&self.clock),
+                    spawner: Arc::clone(spawner),
+                    province,
+                    url: url.clone(),
+                    waiting: Mutex::default(),
+                })
+            };
+            Lane {
+                queues: urls.iter().map(queue).collect(),
+                avoided_until: Mutex::new(vec![Duration::ZERO; urls.len()]),
+            }
         };
-        Nodes {
-            queues: urls.iter().filter_map(queue).collect(),
-            first: AtomicUsize::new(0),
-            avoided_until: Mutex::new(vec![Duration::ZERO; urls.len()]),
-            urls,
-        }
+        let payments = self.spawner.as_ref().map(lane);
+        let purchases = self.spawner.as_ref().map(lane);
+        Nodes { urls, first: AtomicUsize::new(0), payments, purchases }
     }
 
     /// Returns the addresses of all provinces.
@@ -237,16 +266,18 @@ impl HttpPeers {
         let deadline = self.clock.monotonic() + deadline;
         let provinces = self.provinces.load_full();
         let nodes = provinces.get(&province).ok_or(PeerError::NotConnected(province))?;
-        if api == PeerApi::Public {
+        let lane = nodes.lane_of(api, &call);
+        if api == PeerApi::Public && lane.is_none() {
             call.headers.push((FORWARDED_REQUEST_HEADER.to_owned(), format!("{} {}", call.method, call.path)));
             (call.method, call.path) = ("POST".to_owned(), FORWARDED_PATH.to_owned());
         }
         if nodes.urls.is_empty() {
             return Err(PeerError::NotConnected(province));
         }
-        let is_batched = !nodes.queues.is_empty() && moves_money(&call.method, &call.path);
-        let (first, is_probe) =
-            if is_batched { nodes.turn(self.clock.monotonic()) } else { (nodes.first.load(Ordering::Relaxed), false) };
+        let (first, is_probe) = match lane {
+            Some(lane) => lane.turn(self.clock.monotonic()),
+            None => (nodes.first.load(Ordering::Relaxed), false),
+        };
         let mut not_done = None;
         for turn in 0..nodes.urls.len() {
             let node = (first + turn) % nodes.urls.len();
@@ -254,22 +285,22 @@ impl HttpPeers {
             if left.is_zero() {
                 break;
             }
-            let mut failure = Failure { nodes, node, clock: &*self.clock, has_failed: is_batched };
-            let sent = if is_batched {
-                nodes.queues[node].send(&call, left).await
-            } else {
-                self.link.send_to_province(province, &nodes.urls[node], &call, left).await
+            let counts_from = if api == PeerApi::Public { deadline - left / 2 } else { Duration::ZERO };
+            let mut failure = Failure { lane, node, clock: &*self.clock, counts_from };
+            let sent = match lane {
+                Some(lane) => lane.queues[node].send(&call, left).await,
+                None => self.link.send_to_province(province, &nodes.urls[node], &call, left).await,
             };
+            failure.confirm();
             match sent {
                 // The node has no leader, is shutting down or is overloaded; another node may succeed.
                 Ok(reply) if reply.status == 503 && is_not_done(&reply) => not_done = Some(reply),
                 Ok(reply) if was_reached(&reply) => {
                     failure.dismiss();
-                    if is_probe && node == first {
-                        nodes.avoided_until.lock()[node] = Duration::ZERO;
-                    }
-                    if !is_batched {
-                        nodes.first.store(node, Ordering::Relaxed);
+                    match lane {
+                        Some(lane) if is_probe && node == first => lane.avoided_until.lock()[node] = Duration::ZERO,
+                        Some(_) => {}
+                        None => nodes.first.store(node, Ordering::Relaxed),
                     }
                     return Ok(reply);
                 }

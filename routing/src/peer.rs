@@ -92,7 +92,7 @@ impl PeerError {
 /// The API of the other province to call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum PeerApi {
-    /// The public API (`/v1/…`), for forwarded requests. They travel inside `POST /peer/v1/forwarded`.
+    /// The public API (`/v1/…`), for forwarded requests. They travel inside `POST /peer/v1/forwarded`, or in a batch if they are purchases.
     Public,
     /// The inter-province API (`/peer/v1/…`).
     Peer,

@@ -13,7 +13,7 @@
 //! | `POST /peer/v1/payment-codes` | [`CodeMessage`] | `code_of` or `refused` |
 //! | `POST /peer/v1/replays` | [`ReplayMessage`] | `done` or `refused` |
 //! | `GET /peer/v1/encryption-key` | none | `encryption_key` |
-//! | `POST /peer/v1/batch` | a [`BatchCall`] for each request that [`moves_money`] | a [`BatchReply`] for each |
+//! | `POST /peer/v1/batch` | a [`BatchCall`] for each request that [`moves_money`], or for each forwarded purchase | a [`BatchReply`] for each |
 //!
 //! A refusal is a normal response: 200 with a [`PeerResponse`]. Any other status carries a problem document
 //! (`application/problem+json`): 429 and 503 mean that the request had no effect and may be retried after
@@ -31,8 +31,8 @@ mod batch;
 mod encrypted;
 
 pub use batch::{
-    BATCH_BYTES_MAX, BATCH_CALLS_MAX, BATCH_PATH, BatchCall, BatchReply, PAYMENTS_PATH, decode_batch, encode_line,
-    moves_money,
+    BATCH_BYTES_MAX, BATCH_CALLS_MAX, BATCH_PATH, BatchCall, BatchReply, PAYMENTS_PATH, PURCHASE_PATH, decode_batch,
+    encode_line, moves_money,
 };
 pub use encrypted::{EncryptedPasswordMessage, EncryptionKeyMessage};
 

@@ -10,7 +10,7 @@ use mpss_domain::ProvinceId;
 use mpss_routing::http::{BodySink, NoReply, NodeLink};
 use mpss_routing::peer::PeerApi;
 use mpss_routing::wire::{
-    BATCH_PATH, BatchCall, BatchReply, NOT_DONE_HEADER, PAYMENTS_PATH, decode_batch, encode_line,
+    BATCH_PATH, BatchCall, BatchReply, NOT_DONE_HEADER, PAYMENTS_PATH, PURCHASE_PATH, decode_batch, encode_line,
 };
 use mpss_routing::{HttpPeers, PeerCall, PeerError, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
@@ -31,7 +31,7 @@ struct Home {
 
 impl NodeLink for Home {
     fn send<'a>(&'a self, _: &'a str, _: &'a PeerCall, _: Duration) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        panic!("a payment was sent outside a batch")
+        panic!("a call was sent outside a batch")
     }
 
     fn sign_batch(&self, _: ProvinceId, calls: &[BatchCall]) -> Vec<(String, String)> {
@@ -97,6 +97,16 @@ async fn pay(peers: &HttpPeers, body: &str) -> Result<PeerReply, PeerError> {
     let (method, path) = ("POST".to_owned(), PAYMENTS_PATH.to_owned());
     let call = PeerCall { method, path, headers: Vec::new(), body: body.to_owned().into() };
     peers.call(province(), PeerApi::Peer, call, TIMEOUT).await
+}
+
+async fn forward_purchase(peers: &HttpPeers, body: &str) -> Result<PeerReply, PeerError> {
+    let call = PeerCall {
+        method: "POST".to_owned(),
+        path: PURCHASE_PATH.to_owned(),
+        headers: Vec::new(),
+        body: body.to_owned().into(),
+    };
+    peers.call(province(), PeerApi::Public, call, TIMEOUT).await
 }
 
 /// Pays, checks the reply and returns how long it took.
@@ -188,5 +198,26 @@ async fn refusal_of_a_batch_reaches_each_caller() {
     let (peers, _) = connect(&["closed"]);
     for reply in join_all([pay(&peers, "one"), pay(&peers, "two")]).await {
         assert_eq!(reply.expect("a reply").status, 403);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn forwarded_purchases_share_a_batch_with_each_other_but_not_with_payments() {
+    let (peers, home) = connect(&["a"]);
+    let purchases = join_all((0..10).map(|_| forward_purchase(&peers, "purchase")));
+    let (replies, _) = join(purchases, timed(&peers, "payment")).await;
+    assert!(replies.iter().all(|reply| reply.as_ref().is_ok_and(|reply| reply.body == "purchase")));
+    assert_eq!(*home.batches.lock(), [("a".to_owned(), 10), ("a".to_owned(), 1)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_loses_its_turn_for_a_purchase_that_times_out_but_not_for_a_buyer_who_disconnects() {
+    for (patience, expected) in [(ROUND_TRIP, "a"), (TIMEOUT - ROUND_TRIP, "b")] {
+        let (peers, home) = connect(&["a", "b"]);
+        assert!(tokio::time::timeout(patience, forward_purchase(&peers, "slow")).await.is_err());
+        // Both nodes have had five turns, so it is the turn of the first again.
+        sleep(TIMEOUT - patience).await;
+        forward_purchase(&peers, "next").await.expect("a reply");
+        assert_eq!(home.batches.lock()[1].0, expected);
     }
 }

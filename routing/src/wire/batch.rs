@@ -5,11 +5,14 @@ use serde::{Deserialize, Serialize};
 
 use super::{WireError, decode};
 
-/// Endpoint that receives the calls that move money.
+/// Endpoint that receives the calls that move money, and forwarded purchases.
 pub const BATCH_PATH: &str = "/peer/v1/batch";
 
 /// Endpoint of a debit.
 pub const PAYMENTS_PATH: &str = "/peer/v1/payments";
+
+/// Endpoint of a purchase in the public API. A forwarded purchase travels in a batch under this path.
+pub const PURCHASE_PATH: &str = "/v1/orders";
 
 /// Maximum number of calls in a batch.
 pub const BATCH_CALLS_MAX: usize = 64;

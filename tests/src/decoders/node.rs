@@ -176,7 +176,7 @@ impl Node {
         let key = SignKey::new(SpKeyAlgorithm::HmacSha256, &KEY).expect("a valid key");
         Self {
             api,
-            peer: mpss_channels::peer::router(context.clone(), province.home.clone()).0,
+            peer: mpss_channels::peer::router(context.clone(), province.home.clone(), axum::Router::new()).0,
             subscriber_pages: mpss_portal::router(&SITE_MAP, context.clone(), client.clone(), Default::default())
                 .expect("a session key")
                 .0,

@@ -1,6 +1,6 @@
-//! `POST /peer/v1/batch`: the calls of another province that move money, under one signature (decision 1250).
+//! `POST /peer/v1/batch`: the calls of another province that move money, or its forwarded purchases, under one signature (decision 1250).
 //!
-//! Each call passes through the router like a request of its own, so it has its own slot, timeout, trace and rate
+//! Each call passes through its router like a request of its own, so it has its own slot, timeout, trace and rate
 //! limit. Its reply is written as soon as it is ready.
 
 use std::convert::Infallible;
@@ -18,19 +18,29 @@ use mpss_domain::ProvinceId;
 use mpss_http::accept::RemoteAddress;
 use mpss_http::{ErrorCode, Problem};
 use mpss_routing::wire::{
-    BATCH_BYTES_MAX, BATCH_CALLS_MAX, BatchCall, BatchReply, MESSAGE_BYTES_MAX, decode_batch, encode_line, moves_money,
+    BATCH_BYTES_MAX, BATCH_CALLS_MAX, BatchCall, BatchReply, MESSAGE_BYTES_MAX, PURCHASE_PATH, decode_batch,
+    encode_line, moves_money,
 };
 use mpss_runtime::NodeName;
 use tower::ServiceExt;
 
 use super::signature::{self, Verified};
-use super::{HandlerResult, PAYMENTS, PeerState};
+use super::{HandlerResult, PAYMENTS, PeerState, forwarded};
 
 /// Added to a province's code for the bucket of its batches, which is separate from that of its calls.
 const BATCH_BUCKETS: u64 = 256;
 
-/// Verifies a batch and passes its calls to `router`.
-pub(super) async fn receive(State((peer, router)): State<(PeerState, Router)>, outer: Request) -> HandlerResult {
+/// The routers that execute the calls of a batch.
+#[derive(Clone)]
+pub(super) struct Routers {
+    /// The inter-province API.
+    pub(super) peer: Router,
+    /// The public API, for forwarded requests.
+    pub(super) api: Router,
+}
+
+/// Verifies a batch and passes its calls to `routers`.
+pub(super) async fn receive(State((peer, routers)): State<(PeerState, Routers)>, outer: Request) -> HandlerResult {
     let (outer, body) = outer.into_parts();
     let clock = &*peer.context.env.clock;
     let body = peer.read_body(&outer, body, BATCH_BYTES_MAX).await?;
@@ -43,7 +53,7 @@ pub(super) async fn receive(State((peer, router)): State<(PeerState, Router)>, o
     let mut signatures = signature::verified(&peer.context, province, &outer.headers, &calls)?.into_iter();
     let replies = FuturesUnordered::new();
     for (position, call) in calls.into_iter().enumerate() {
-        replies.push(reply(router.clone(), position, request(call, &outer.extensions, signatures.next())));
+        replies.push(reply(routers.clone(), position, request(call, &outer.extensions, signatures.next())));
     }
     // The body is not polled while the caller does not read. Calls that ran in it would keep their slots and never time out.
     let (sender, chunks) = mpsc::unbounded();
@@ -72,7 +82,7 @@ fn request(call: BatchCall, outer: &Extensions, signature: Option<Verified>) -> 
     }
     let mut request = builder.body(Body::from(call.body)).ok()?;
     // With another spelling of the path, a debit would be executed although its terms are not signed.
-    if request.uri().path() != call.path || !moves_money("POST", &call.path) {
+    if request.uri().path() != call.path || !(moves_money("POST", &call.path) || call.path == PURCHASE_PATH) {
         return None;
     }
     let extensions = request.extensions_mut();
@@ -89,12 +99,15 @@ fn request(call: BatchCall, outer: &Extensions, signature: Option<Verified>) -> 
 }
 
 /// Executes one call and returns its line of the response.
-async fn reply(router: Router, call: usize, request: Option<Request>) -> Vec<u8> {
+async fn reply(routers: Routers, call: usize, request: Option<Request>) -> Vec<u8> {
     let response = match request {
-        Some(request) => router.oneshot(request).await.into_response(),
-        None => {
-            Problem::field(ErrorCode::InvalidValue, "path", "not a well-formed call that moves money").into_response()
+        Some(request) if request.uri().path() == PURCHASE_PATH => {
+            let node = request.extensions().get().copied();
+            forwarded::pass(routers.api, request, node).await.into_response()
         }
+        Some(request) => routers.peer.oneshot(request).await.into_response(),
+        None => Problem::field(ErrorCode::InvalidValue, "path", "not a well-formed purchase or call that moves money")
+            .into_response(),
     };
     let (parts, body) = response.into_parts();
     // Without a line, the caller treats the outcome as unknown.

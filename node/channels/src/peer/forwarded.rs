@@ -12,24 +12,29 @@ use tower::ServiceExt;
 use super::HandlerResult;
 
 /// Returns a router that unwraps each forwarded request and passes it to `api`.
-pub fn router(api: Router) -> Router {
+pub(super) fn router(api: Router) -> Router {
     Router::new().route(FORWARDED_PATH, post(unwrap)).with_state(api)
 }
 
 async fn unwrap(State(api): State<Router>, outer: Request) -> HandlerResult {
-    let (mut outer, body) = outer.into_parts();
+    let (outer, body) = outer.into_parts();
     let line = outer.headers.get(FORWARDED_REQUEST_HEADER).and_then(|line| line.to_str().ok()?.split_once(' '));
     let inner = line.and_then(|(method, target)| Request::builder().method(method).uri(target).body(body).ok());
     let mut inner =
         inner.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, FORWARDED_REQUEST_HEADER, "method and target"))?;
-    if let Some(node) = outer.extensions.remove::<NodeName>() {
+    *inner.headers_mut() = outer.headers;
+    pass(api, inner, outer.extensions.get().copied()).await
+}
+
+/// Passes a caller's request to `api`, as forwarded by the province of `node`. Without TLS there is no `node`.
+pub(super) async fn pass(api: Router, mut request: Request, node: Option<NodeName>) -> HandlerResult {
+    if let Some(node) = node {
         let province_code = HeaderValue::try_from(format!("{:02}", node.province)).expect("digits are ASCII");
-        if outer.headers.insert(FORWARDED_HEADER, province_code.clone()) != Some(province_code) {
+        if request.headers_mut().insert(FORWARDED_HEADER, province_code.clone()) != Some(province_code) {
             return Err(Problem::new(ErrorCode::NotYourProvince).with_field(FORWARDED_HEADER));
         }
-        inner.extensions_mut().insert(node);
+        request.extensions_mut().insert(node);
     }
-    *inner.headers_mut() = outer.headers;
-    let Ok(response) = api.oneshot(inner).await;
+    let Ok(response) = api.oneshot(request).await;
     Ok(response)
 }

@@ -2,7 +2,8 @@
 //!
 //! | request | purpose | result |
 //! |---|---|---|
-//! | `POST /peer/v1/batch` | carry the calls below that move money, under one signature | a reply for each |
+//! | `POST /peer/v1/batch` | carry the calls below that move money, or forwarded purchases, under one signature | a reply for each |
+//! | `POST /peer/v1/forwarded` | carry any other request of a caller | its response |
 //! | `POST /peer/v1/payments` | debit in the home province | done, held, refused |
 //! | `GET /peer/v1/payments/{id}` | query the status | status |
 //! | `POST /peer/v1/payments/{id}/capture` | capture a hold | done, refused |
@@ -96,7 +97,7 @@ mod close;
 mod days;
 pub mod directory;
 mod disputes;
-pub mod forwarded;
+mod forwarded;
 mod guesses;
 pub mod members;
 mod nation;
@@ -135,8 +136,9 @@ struct PeerState {
 
 type HandlerResult = Result<Response, Problem>;
 
-/// Returns the router of the inter-province API and its counter of requests in flight.
-pub fn router(context: Context, home: Home) -> (Router, InFlight) {
+/// Returns the router of the inter-province API and its counter of requests in flight. `api` serves the requests that
+/// other provinces forward.
+pub fn router(context: Context, home: Home, api: Router) -> (Router, InFlight) {
     let settings = &context.settings.http;
     let body_timeout = Duration::from_millis(settings.header_timeout_ms);
     let routes = [
@@ -238,8 +240,8 @@ pub fn router(context: Context, home: Home) -> (Router, InFlight) {
         .with_state(peer.clone());
     // Outside the guard, which each call of a batch passes by itself.
     let batches = post(batch::receive).fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) });
-    let batches = batches.with_state((peer, router.clone()));
-    (router.route(wire::BATCH_PATH, batches), in_flight)
+    let batches = batches.with_state((peer, batch::Routers { peer: router.clone(), api: api.clone() }));
+    (router.route(wire::BATCH_PATH, batches).merge(forwarded::router(api)), in_flight)
 }
 
 /// A request of another province, with its complete body.

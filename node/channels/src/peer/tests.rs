@@ -32,7 +32,10 @@ impl TestPeer {
 
     async fn with_node(node: TestNode) -> Self {
         node.open(local(1), Money::yuan(10)).await;
-        let (router, _) = router(node.context.clone(), node.home.clone());
+        // Stands in for the public API, and tells which province has forwarded a request.
+        let api =
+            Router::new().fallback(async |axum::Extension(node): axum::Extension<NodeName>| node.province.to_string());
+        let (router, _) = router(node.context.clone(), node.home.clone(), api);
         Self { node, router, next: 1.into() }
     }
 

@@ -53,7 +53,7 @@ impl Services {
         let clock = Arc::clone(&context.env.clock);
         let sps = IsagSpRegistry::new(&context.settings, context.replica.clone(), context.pins.clone(), clock);
         let (at_isag, sps_in_flight) = isag::router(context.clone(), serving, Arc::new(sps));
-        let (peer, provinces) = peer::router(context.clone(), home);
+        let (peer, provinces) = peer::router(context.clone(), home, api_client.router_for(Listener::Forwarded));
         let with_staff_pages =
             |api| mpss_portal::with_staff_pages(api, &SITE_MAP, context.clone(), api_client.clone(), help.clone());
         let (public, restricted) = if context.settings.auth.is_development() {
@@ -66,7 +66,6 @@ impl Services {
             ];
             (api_client.router_for(Listener::Public), restricted)
         };
-        let peer = peer.merge(peer::forwarded::router(api_client.router_for(Listener::Forwarded)));
         Self { public, peer, portal, restricted, in_flight: [api_client.in_flight(), provinces, sps_in_flight] }
     }
 

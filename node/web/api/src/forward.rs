@@ -72,22 +72,23 @@ impl ApiParts {
         if call.is_forwarded() {
             return Err(Refusal::NotHome.into());
         }
-        let mut peer_call = self.peer_call(call, to).await?;
-        if let Some(PayerProof::Password(password)) = purchase.proof
-            && self.remote_home(purchase.msisdn)?.is_none()
-        {
-            let agreed = purchase.agreed.ok_or_else(|| {
-                let detail = "required for a national product or another province's; send the price from the catalogue";
-                Problem::field(ErrorCode::MissingField, "price", detail)
-            })?;
-            let mut body: serde_json::Map<String, serde_json::Value> = call.json()?;
-            body.insert("payment_password".to_owned(), WITHHELD_PASSWORD.into());
-            peer_call.body = serde_json::Value::from(body).to_string().into();
-            let key = call.request_id(call.key()?, &()).key;
-            let authorization =
-                self.serving.home().authorize(&call.caller, key, purchase.msisdn, &password, to, agreed).await?;
-            peer_call.headers.push((FORWARDED_AUTHORIZATION_HEADER.to_owned(), authorization));
-        }
+        let password = match purchase.proof {
+            Some(PayerProof::Password(password)) if self.remote_home(purchase.msisdn)?.is_none() => password,
+            _ => return self.send_to_province(call, to).await,
+        };
+        let agreed = purchase.agreed.ok_or_else(|| {
+            let detail = "required for a national product or another province's; send the price from the catalogue";
+            Problem::field(ErrorCode::MissingField, "price", detail)
+        })?;
+        let key = call.request_id(call.key()?, &()).key;
+        let authorization = self.serving.home().authorize(&call.caller, key, purchase.msisdn, &password, to, agreed);
+        // Both need a linearizable read, and together they share its round.
+        let (peer_call, authorization) = tokio::join!(biased; self.peer_call(call, to), authorization);
+        let mut peer_call = peer_call?;
+        let mut body: serde_json::Map<String, serde_json::Value> = call.json()?;
+        body.insert("payment_password".to_owned(), WITHHELD_PASSWORD.into());
+        peer_call.body = serde_json::Value::from(body).to_string().into();
+        peer_call.headers.push((FORWARDED_AUTHORIZATION_HEADER.to_owned(), authorization?));
         self.send(call, to, peer_call).await
     }
 

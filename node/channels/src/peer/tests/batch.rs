@@ -3,7 +3,9 @@
 use futures::future::join_all;
 use mpss_routing::http::{NoReply, NodeLink};
 use mpss_routing::peer::PeerApi;
-use mpss_routing::wire::{BATCH_CALLS_MAX, BATCH_PATH, BatchCall, BatchReply, encode_line};
+use mpss_routing::wire::{
+    BATCH_CALLS_MAX, BATCH_PATH, BatchCall, BatchReply, FORWARDED_HEADER, PURCHASE_PATH, encode_line,
+};
 use mpss_routing::{HttpPeers, PeerCall, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
 
@@ -52,6 +54,20 @@ async fn bad_calls_of_a_batch_fail_alone_and_a_repeated_batch_applies_once() {
 async fn call_in_a_batch_is_checked_against_the_certificate() {
     let peer = TestPeer::open().await;
     assert_eq!(send_batch(&peer, 11, &[line(PAYMENTS, &[], &peer.payment(100))]).await[0].status, 403);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_purchase_of_the_certified_province_reaches_the_public_api_from_a_batch() {
+    let peer = TestPeer::open().await;
+    for (path, claimed, status) in [
+        (PURCHASE_PATH, "51", 200),
+        (PURCHASE_PATH, "11", 403),
+        ("/v1/orders?a", "51", 400),
+        ("/v1/transfers", "51", 400),
+    ] {
+        let replies = send_batch(&peer, 51, &[line(path, &[(FORWARDED_HEADER, claimed)], &json!({}))]).await;
+        assert_eq!((replies[0].status, replies[0].body == "51"), (status, status == 200), "{path} of {claimed}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -142,7 +142,7 @@ fn serve(node: TestNode, transport: &Transport) -> TestApi {
     options.subscriber_requests_per_second = 0;
     let client = api(context.clone(), home.clone(), serving, options);
     let (router, forwarded) = (client.router_for(Listener::Development), client.router_for(Listener::Forwarded));
-    let (peer, _) = mpss_channels::peer::router(context.clone(), home);
+    let (peer, _) = mpss_channels::peer::router(context.clone(), home, axum::Router::new());
     *transport.target.lock() = Some((context.province, peer, forwarded.clone()));
     TestApi { node, router, forwarded, peers: Arc::default(), dispatch: context.dispatch }
 }
