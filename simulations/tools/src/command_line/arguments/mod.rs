@@ -55,10 +55,10 @@ pub(super) enum Subcommand {
     Demo(DemoArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
-    /// Starts a province and its visitors' home province, each as three child processes with production settings.
-    /// Measures purchases at a peak, under overload and with a node down; then checks the ledgers and that every
-    /// acknowledged purchase exists, and writes an HTML report. All processes share this machine's cores, so the
-    /// figure for sizing is the busiest node's CPU time per purchase, not the rate.
+    /// Starts a province, its visitors' home province and the national platform, each as three child processes with
+    /// production settings. Measures a mix of requests at its peak, under overload and with a node down; then checks
+    /// the ledgers and that every acknowledged purchase exists, and writes an HTML report. All processes share this
+    /// machine's cores, so the figure for sizing is the busiest node's CPU time per purchase, not the rate.
     Bench(BenchArguments),
     /// Start a sandbox province for SP integration tests, with fault injection
     ///
