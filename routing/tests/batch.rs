@@ -212,11 +212,11 @@ async fn forwarded_purchases_share_a_batch_with_each_other_but_not_with_payments
 
 #[tokio::test(start_paused = true)]
 async fn node_loses_its_turn_for_a_purchase_that_times_out_but_not_for_a_buyer_who_disconnects() {
-    for (patience, expected) in [(ROUND_TRIP, "a"), (TIMEOUT - ROUND_TRIP, "b")] {
+    for (wait, expected) in [(ROUND_TRIP, "a"), (TIMEOUT - ROUND_TRIP, "b")] {
         let (peers, home) = connect(&["a", "b"]);
-        assert!(tokio::time::timeout(patience, forward_purchase(&peers, "slow")).await.is_err());
+        assert!(tokio::time::timeout(wait, forward_purchase(&peers, "slow")).await.is_err());
         // Both nodes have had five turns, so it is the turn of the first again.
-        sleep(TIMEOUT - patience).await;
+        sleep(TIMEOUT - wait).await;
         forward_purchase(&peers, "next").await.expect("a reply");
         assert_eq!(home.batches.lock()[1].0, expected);
     }
