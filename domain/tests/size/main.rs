@@ -75,7 +75,6 @@ fn imported_subscriber_takes_at_most_a_tenth_more_than_an_opened_one() {
         province.wait(5 * DAY_MS);
         -growth(|| drop(province.state)) / COUNT as i64
     });
-    eprintln!("TEMP {imported} {opened}");
     assert!(10 * imported <= 11 * opened, "{imported} bytes against {opened}");
 }
 
