@@ -54,7 +54,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     if account != ALL_ACCOUNTS && !state.is_ledger_account(&account) {
         return Err(Problem::refused(Refusal::LedgerAccountUnknown).with_field("account"));
     }
-    let parts = report.csv(&api.context, state, Scope { from, to, account, unit }).await?;
+    let parts = Box::pin(report.csv(&api.context, state, Scope { from, to, account, unit })).await?;
     download::csv(&format!("{}-{}-{from}-{to}", report.name, api.here()), parts).await
 }
 

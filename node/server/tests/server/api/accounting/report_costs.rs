@@ -49,7 +49,8 @@ impl TestApi {
         let party = Counterparty::Sp(sp.parse().unwrap());
         let first_day = mpss_domain::Month::of(day).first_day();
         let file =
-            monthly_statement::csv_within(&self.node.context, &self.state(), &party, first_day, entries_max).await;
+            Box::pin(monthly_statement::csv_within(&self.node.context, &self.state(), &party, first_day, entries_max))
+                .await;
         let parts: Vec<_> = file.unwrap().try_collect().await.unwrap();
         (String::from_utf8(parts.concat()).unwrap(), self.records_read() - before)
     }
@@ -83,8 +84,8 @@ async fn reports_of_sums_and_rare_records_read_no_more_after_a_hundred_times_the
         let (_, all_postings) = api.report_with_cost("journal?account=wallets&", day).await;
         assert!(all_postings > purchases, "the counter misses a scan: {all_postings}");
 
-        let (itemized, _) = api.statement_with_cost(&sp, day, u64::MAX).await;
-        let (summed, cost) = api.statement_with_cost(&sp, day, 0).await;
+        let (itemized, _) = Box::pin(api.statement_with_cost(&sp, day, u64::MAX)).await;
+        let (summed, cost) = Box::pin(api.statement_with_cost(&sp, day, 0)).await;
         let totals = |text: &str| text[text.find(",收入小计").unwrap()..].to_owned();
         assert_eq!(totals(&summed), totals(&itemized));
         assert!(summed.contains(&format!("销售,,,{purchases} 笔,{purchases}.00,")), "{summed}");
