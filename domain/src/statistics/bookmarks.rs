@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::LedgerAccount;
 
-/// The ledger accounts of [`Topic::BackOffice`]. No purchase posts to them unless it fails.
+/// The ledger accounts of [`Topic::BackOffice`], apart from the custody accounts at additional banks, which are of the
+/// kind `settlement_account`. No purchase posts to them unless it fails.
 pub(super) const BACK_OFFICE: [LedgerAccount; 14] = [
     LedgerAccount::Suspense,
     LedgerAccount::SettlementAccount,
@@ -46,13 +47,14 @@ impl Topic {
         u64::MAX - 34 - self as u64
     }
 
-    /// Returns the topic that has all postings of the ledger account called `name`, if there is one.
+    /// Returns the topic that has all postings of the ledger account or the kind of accounts called `name`, if there is one.
     #[must_use]
     pub fn of_account(name: &str) -> Option<Self> {
         if name == LedgerAccount::TaxPayable.to_string() {
             return Some(Self::Tax);
         }
-        BACK_OFFICE.iter().any(|account| account.to_string() == name).then_some(Self::BackOffice)
+        let kind = name.split_once(':').map_or(name, |(kind, _)| kind);
+        BACK_OFFICE.iter().any(|account| account.to_string() == kind).then_some(Self::BackOffice)
     }
 }
 

@@ -84,7 +84,8 @@ impl Topic {
                 postings.iter().any(|(account, _)| matches!(account, LedgerAccount::TaxPayable))
             }
             (Self::BackOffice, JournalBody::Posted { postings, .. }) => {
-                postings.iter().any(|(account, _)| BACK_OFFICE.contains(account))
+                let is_custody = |account: &LedgerAccount| matches!(account, LedgerAccount::CustodyAccount(_));
+                postings.iter().any(|(account, _)| BACK_OFFICE.contains(account) || is_custody(account))
             }
             _ => false,
         }

@@ -12,7 +12,7 @@ use mpss_domain::{Batch, BusinessDay, JournalRecord, LedgerAccount, Money, Provi
 type Figures = BTreeMap<(BusinessDay, String), Money>;
 
 /// Replays `log`. Each day's totals must equal its CDRs, channel fees and clearing entries, and the bookmarks must name
-/// all refunds and the postings of tax and suspense.
+/// all refunds and the postings that a report seeks in them.
 pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
     let mut state = State::new(province);
     let journal: Vec<JournalRecord> =
@@ -37,8 +37,8 @@ pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
         Topic::RefundCdrs,
         |body| matches!(body, JournalBody::Charged(cdr) if cdr.kind == CdrKind::Refund),
     )?;
-    check_bookmarks(&journal, Topic::Tax, |body| posts_to(body, LedgerAccount::TaxPayable))?;
-    check_bookmarks(&journal, Topic::BackOffice, |body| posts_to(body, LedgerAccount::Suspense))
+    check_bookmarks(&journal, Topic::Tax, |body| is_sought_in(body, Topic::Tax))?;
+    check_bookmarks(&journal, Topic::BackOffice, |body| is_sought_in(body, Topic::BackOffice))
 }
 
 fn add(figures: &mut Figures, day: BusinessDay, figure: Option<(String, Money)>) {
@@ -70,8 +70,10 @@ fn figure_of_record(body: &JournalBody) -> Option<(String, Money)> {
     })
 }
 
-fn posts_to(body: &JournalBody, wanted: LedgerAccount) -> bool {
-    matches!(body, JournalBody::Posted { postings, .. } if postings.iter().any(|(account, _)| *account == wanted))
+/// Returns `true` if the journal of an account's kind lists the record, and reads only `topic`.
+fn is_sought_in(body: &JournalBody, topic: Topic) -> bool {
+    let JournalBody::Posted { postings, .. } = body else { return false };
+    postings.iter().any(|(account, _)| account.to_string().split(':').next().and_then(Topic::of_account) == Some(topic))
 }
 
 /// Checks that the bookmarks of `topic` are numbered without gaps and include every record that `is_wanted`.
