@@ -2,13 +2,13 @@
 //! added, so a backlog never delays an entry.
 
 use super::keys::{self, KeyVisitor, first_key_at, is_pruned, time_of};
-use super::rows::{self, EvictedRow, SALES_DAYS};
+use super::rows::{self, EvictedRow};
 use super::status::{self, Status};
 use super::store::{BLOCK_ROWS, Block, LateDigest};
 use super::{ColdPolicy, ColdRecord, ColdStoreKind, natural_keys, pins};
 use crate::base::ids::{CallId, IssuedId, OrderId};
 use crate::base::table::Table;
-use crate::base::time::{BusinessDay, DAY_MS, LogTime};
+use crate::base::time::{DAY_MS, LogTime};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -196,8 +196,7 @@ pub(crate) fn prune_due(state: &State, keep_ms: u64) -> Option<LogTime> {
     // The watermark advances every day until it has passed all evicted rows, however few they are.
     let daily = state.cold_until().filter(|until| *until >= watermark).map(|_| watermark.plus_ms(DAY_MS));
     let keys = [cold.transactions.first_page().map(|(last, _)| last), cold.late.first().map(|(key, _)| *key)];
-    let sales = cold.sales.first().map(|((day, _), _)| BusinessDay(day.0 + SALES_DAYS + 1).start());
-    keys.into_iter().flatten().map(time_of).chain(daily).map(|at| at.plus_ms(keep_ms)).chain(sales).min()
+    keys.into_iter().flatten().map(time_of).chain(daily).map(|at| at.plus_ms(keep_ms)).min()
 }
 
 /// Prunes the digests and indexes of evicted rows issued before `before`.
@@ -213,14 +212,11 @@ pub(crate) fn prune(state: &mut State, before: LogTime, rows_max: usize) {
     let late: Vec<_> = old(&state.cold.late, end).take(rows_max).collect();
     let recalled: Vec<_> = old(&state.cold.recalled, end).take(rows_max).collect();
     let pins: Vec<_> = old(&state.cold.pins, end).take(rows_max).collect();
-    let first_day = BusinessDay(state.now.business_day().0.saturating_sub(SALES_DAYS));
-    let sales: Vec<_> = old(&state.cold.sales, (first_day, IssuedId::from_bits(0))).take(rows_max).collect();
-    if [late.len(), recalled.len(), pins.len(), sales.len()].contains(&rows_max) {
+    if [late.len(), recalled.len(), pins.len()].contains(&rows_max) {
         state.retention.due = state.now;
     }
 
     late.iter().for_each(|key| _ = state.cold.late.remove(key));
     pins.iter().for_each(|key| _ = state.cold.pins.remove(key));
-    sales.iter().for_each(|key| _ = state.cold.sales.remove(key));
     recalled.iter().for_each(|key| _ = state.cold.recalled.remove(key));
 }

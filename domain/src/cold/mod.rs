@@ -33,10 +33,9 @@ pub use self::natural_key_index::NaturalKey;
 pub use self::prove::{ColdJournal, NotOnDisk};
 pub use self::recall::{Proof, Recall};
 pub use self::store::{Block, ColdRecord, ColdStoreKind, Digest};
-use crate::base::ids::{AnyId, ApprovalId, DifferenceId, EffectId, IssuedId, SpId};
-use crate::base::money::Money;
+use crate::base::ids::{AnyId, ApprovalId, DifferenceId, EffectId, IssuedId};
 use crate::base::table::Table;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::LogTime;
 
 /// Eviction age, in ms, while a table exceeds [`ColdPolicy::rows_max`]. Retries of a message arrive sooner than this.
 const PRESSURE_AFTER_MS: u64 = 30_000;
@@ -102,15 +101,6 @@ pub(crate) enum Pin {
     Difference(DifferenceId),
 }
 
-/// Order totals for one SP and day.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sales {
-    /// Number of orders placed, regardless of their result.
-    pub orders: u64,
-    /// Amount delivered and not refunded, in fen.
-    pub sold: Money,
-}
-
 /// Consecutive journal records that no replica has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LostRange {
@@ -156,8 +146,6 @@ pub(crate) struct ColdRows {
     call_pointers: Table<u64, (u64, u64), 64>,
     pins: Table<u64, Vec<Pin>, 32>,
     natural_keys: natural_key_index::NaturalKeyIndex,
-    /// Totals of evicted orders for the last [`rows::SALES_DAYS`] days.
-    sales: Table<(BusinessDay, SpId), Sales, 64>,
     pub(crate) replies: replies::Replies,
     /// Accepted losses by start and end offset. Never pruned, like the journal.
     losses: Table<(u64, u64), LossAcceptance, 32>,

@@ -1,9 +1,8 @@
 //! Queries about evicted rows.
 
 use super::keys::time_of;
-use super::{ColdCounts, ColdPolicy, Sales, rows};
-use crate::base::ids::{IssuedId, SpId};
-use crate::base::time::{BusinessDay, LogTime};
+use super::{ColdCounts, ColdPolicy};
+use crate::base::time::LogTime;
 use crate::state::State;
 
 impl State {
@@ -37,18 +36,5 @@ impl State {
             requests: cold.replies.fingerprints(),
             hot_replies: cold.replies.len(),
         }
-    }
-
-    /// Returns the totals of the orders placed on `day`, evicted or not, for one SP or for all. Covers the last 31
-    /// days, and scans that day's orders in memory.
-    #[must_use]
-    pub fn sales_on(&self, day: BusinessDay, of: Option<SpId>) -> Sales {
-        let cold = self.cold.sales.iter_from((day, of.unwrap_or(SpId::from_bits(0))));
-        let cold = cold.take_while(|((on, sp), _)| *on == day && of.is_none_or(|of| of == *sp));
-        let hot = self.orders_since(day.start()).take_while(|order| order.id.issued_at() < day.next().start());
-        let hot = hot.filter(|order| of.is_none_or(|of| of == order.sp)).map(rows::sales_of);
-        cold.map(|(_, sales)| *sales)
-            .chain(hot)
-            .fold(Sales::default(), |sum, one| Sales { orders: sum.orders + one.orders, sold: sum.sold + one.sold })
     }
 }

@@ -5,8 +5,8 @@ use std::ops::{Add, Sub};
 
 use serde::{Deserialize, Serialize};
 
-use super::keys::{Ids, time_of};
-use super::{NaturalKey, Sales, natural_keys};
+use super::keys::Ids;
+use super::{NaturalKey, natural_keys};
 use crate::accounting::cdrs::ProductDetails;
 use crate::accounting::fees::AppliedFee;
 use crate::accounts::transfer::{IncomingTransfer, Transfer};
@@ -23,8 +23,8 @@ use crate::fulfilment::pin_cards::card::CardSerial;
 use crate::fulfilment::pin_cards::reservation;
 use crate::fulfilment::shipping::Shipment;
 use crate::fulfilment::tickets::Ticket;
+use crate::orders::Order;
 use crate::orders::payment::Payment;
-use crate::orders::{Order, OrderStatus};
 use crate::rails::bank_top_up::BankTopUp;
 use crate::rails::call::Call;
 use crate::rails::funding::RailPayment;
@@ -34,9 +34,6 @@ use crate::rails::upp_wallet::Sweep;
 use crate::staff::Approval;
 use crate::state::State;
 use crate::state::requests::StoredReply;
-
-/// Number of days for which the totals of evicted orders are kept.
-pub(super) const SALES_DAYS: u32 = 31;
 
 /// The part of a transaction. An order's retention ends before that of its payment.
 #[derive(Clone, Copy, PartialEq)]
@@ -245,13 +242,11 @@ pub(super) fn evict(state: &mut State, key: u64, passed: u64, to: &mut Vec<u8>) 
     let ids = Ids::of(state, key);
     let mut later_calls = Vec::new();
     let mut naturals = Vec::new();
-    let mut sales = None;
     reservation::on_order_evicted(state, ids.own());
     for part in [Part::Order, Part::Money] {
         gather(state, ids, part, Mode::Take, &mut |evicted| {
             append(evicted, to);
             match evicted {
-                EvictedRow::Order(order) => sales = Some((order.sp, sales_of(order))),
                 EvictedRow::Call(call) if call.id.bits() > passed => later_calls.push((call.id, call.keys.serial)),
                 EvictedRow::Index(natural) => naturals.push(*natural),
                 EvictedRow::UppOrder(row) => naturals.push(NaturalKey::UppOrder(row.number)),
@@ -266,11 +261,6 @@ pub(super) fn evict(state: &mut State, key: u64, passed: u64, to: &mut Vec<u8>) 
         natural_keys::insert(state, natural, key);
     }
     state.cold.pins.remove(&key);
-    if let Some((sp, one)) = sales {
-        let sum = state.cold.sales.get_or_insert_with((time_of(key).business_day(), sp), Sales::default);
-        sum.orders += one.orders;
-        sum.sold += one.sold;
-    }
 }
 
 /// Appends the encoded rows of `key` to `to`, and leaves them in memory.
@@ -314,21 +304,10 @@ pub(super) fn restore(state: &mut State, key: u64, mut bytes: &[u8]) -> bool {
         let (evicted, read) = encoding::decode_prefix(bytes).expect("the encoding of evicted rows is stable");
         bytes = &bytes[read..];
         has_rows |= !matches!(evicted, EvictedRow::CallPointer(..));
-        if let EvictedRow::Order(order) = &evicted
-            && let Some(sum) = state.cold.sales.get_mut(&(time_of(key).business_day(), order.sp))
-        {
-            sum.orders = sum.orders.saturating_sub(1);
-            sum.sold -= sales_of(order).sold;
-        }
         put(state, ids, evicted);
     }
     if has_rows {
         count_as_absent(state, ids, Money::sub);
     }
     has_rows
-}
-
-pub(super) fn sales_of(order: &Order) -> Sales {
-    let is_sold = matches!(order.status, OrderStatus::Delivered | OrderStatus::PartlyRefunded);
-    Sales { orders: 1, sold: if is_sold { order.amount - order.refunded } else { Money::ZERO } }
 }

@@ -316,11 +316,6 @@ impl State {
         self.orders.by_id.iter_before(end).map(|(_, order)| order)
     }
 
-    /// Returns the orders in memory that were created at or after `from`, oldest first.
-    pub fn orders_since(&self, from: LogTime) -> impl Iterator<Item = &Order> {
-        self.orders.by_id.iter_from(OrderId::issue(from, ProvinceId::NATIONAL, 0)).map(|(_, order)| order)
-    }
-
     /// Returns all payments in memory, oldest first.
     pub fn payments(&self) -> impl Iterator<Item = &Payment> {
         self.orders.payments.iter().map(|(_, payment)| payment)

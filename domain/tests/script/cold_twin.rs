@@ -59,12 +59,9 @@ impl Twins {
         self.compare_rows()
     }
 
-    /// Compares the sales of the day, the newest orders and payments, and all other transactions and calls, read back from the disk.
+    /// Compares the newest orders and payments, and all other transactions and calls, read back from the disk.
     fn compare_rows(&self) -> Result<(), String> {
-        let (warm, today) = (&self.warm, self.warm.now().business_day());
-        if warm.sales_on(today, None) != self.cold.sales_on(today, None) {
-            return Err("the day's sales differ".to_owned());
-        }
+        let warm = &self.warm;
         let load = |name: ColdRef| self.cold.clone().with_cold_rows(&[name], &self.disk).expect("on disk");
         // Compare only the newest orders, because some scripts have thousands.
         for order in warm.orders().skip(warm.row_counts().orders.saturating_sub(8)) {
