@@ -65,6 +65,7 @@ impl AcknowledgedPurchases {
             violations.push(format!("{} acknowledged orders have only {} ids", self.orders.len(), distinct.len()));
         }
         match self.missing(province).await {
+            Ok(0) if self.orders.is_empty() => {}
             Ok(0) => printer.line(format!(
                 "  {} orders acknowledged over HTTP were read: none is missing",
                 figure(self.orders.len() as u64)
