@@ -76,12 +76,15 @@ impl ApiParts {
             Some(PayerProof::Password(password)) if self.remote_home(purchase.msisdn)?.is_none() => password,
             _ => return self.send_to_province(call, to).await,
         };
-        let agreed = purchase.agreed.ok_or_else(|| {
-            let detail = "required for a national product or another province's; send the price from the catalogue";
-            Problem::field(ErrorCode::MissingField, "price", detail)
-        })?;
-        let key = call.request_id(call.key()?, &()).key;
-        let authorization = self.serving.home().authorize(&call.caller, key, purchase.msisdn, &password, to, agreed);
+        let authorization = async {
+            let agreed = purchase.agreed.ok_or_else(|| {
+                let detail = "required for a national product or another province's; send the price from the catalogue";
+                Problem::field(ErrorCode::MissingField, "price", detail)
+            })?;
+            let key = call.request_id(call.key()?, &()).key;
+            let authorized = self.serving.home().authorize(&call.caller, key, purchase.msisdn, &password, to, agreed);
+            authorized.await.map_err(Problem::from)
+        };
         // Both need a linearizable read, and together they share its round.
         let (peer_call, authorization) = tokio::join!(biased; self.peer_call(call, to), authorization);
         let mut peer_call = peer_call?;
