@@ -8,6 +8,7 @@ pub(crate) mod change_account;
 pub(crate) mod close_account;
 pub(crate) mod default_account;
 pub(crate) mod freeze_account;
+mod kind;
 pub(crate) mod legacy_password;
 pub mod lines;
 pub(crate) mod movement;
@@ -29,6 +30,7 @@ pub mod withdrawal;
 use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
+pub use self::kind::AccountKind;
 use crate::accounts::lines::Line;
 use crate::accounts::password::Credential;
 use crate::accounts::transfer::{IncomingTransfer, Transfer};
@@ -142,29 +144,6 @@ pub(crate) enum Attempt {
     OwnOpeningSms,
     /// A wrong opening code from the phone itself.
     OwnOpeningCode,
-}
-
-/// The three kinds of account. All support the same operations: reserve, capture, release, reverse, credit and query.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum AccountKind {
-    /// 通信账户: the phone bill, debited by the ISMP.
-    Communication = 0,
-    /// 虚拟账户: stored value, kept in the replicated ledger.
-    StoredValue = 1,
-    /// 银行账户: a bound bank card.
-    Bank = 2,
-}
-
-impl AccountKind {
-    /// Returns the name used in the API.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Communication => "communication",
-            Self::StoredValue => "virtual",
-            Self::Bank => "bank",
-        }
-    }
 }
 
 /// Real-name tier: how well the subscriber's identity is verified. It determines the maximum limits.

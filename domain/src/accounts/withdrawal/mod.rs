@@ -24,7 +24,7 @@ pub(crate) mod request;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounts::AccountKind;
+use crate::accounts::kind::AccountKind;
 use crate::base::ids::IssuedId;
 use crate::base::ids::{AccountId, CallId, CustomerCode, Msisdn, WithdrawalId};
 use crate::base::money::Money;
