@@ -52,6 +52,7 @@ impl DayHistory {
                 return None;
             }
             JournalBody::Counted(batch) if batch.ledger.is_some() && batch.day == self.open => return None,
+            JournalBody::DayTotalled(totals) if totals.day == self.open => return None,
             JournalBody::DayCertified(day, _) => {
                 let due = std::mem::replace(&mut self.uncertified, day.next());
                 if *day != due || *day >= self.open {
