@@ -254,7 +254,8 @@ impl<'a> Market<'a> {
         let connections = arguments.connections.min(u32::try_from(purchases / PER_CONNECTION_MIN).unwrap_or(u32::MAX));
         let mut pool = self.bench.connect(connections, self.mix).await?;
         if self.mix != WALLET {
-            let (usual, run) = (self.bench.workload(self.mix, &self.buyers, &self.shop), ALL_TURNS * self.slowdown);
+            let usual = self.bench.workload(self.mix, &self.buyers, &self.shop);
+            let run = ALL_TURNS * self.slowdown;
             let load = HttpLoad { requests_max: purchases, warm_up: Duration::ZERO, run, ..usual };
             http_load::buy(&mut pool, &load).await;
         }

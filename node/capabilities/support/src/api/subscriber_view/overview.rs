@@ -101,7 +101,8 @@ fn describe_account(
     wanted: Money,
     now: LogTime,
 ) -> AccountOverview {
-    let (today, source) = (now.business_day(), state.link(account.id).map(|link| link.source));
+    let today = now.business_day();
+    let source = state.link(account.id).map(|link| link.source);
     let (per_payment, daily) = state.limits_of(account);
     let (frozen_by, name, frozen_until) = match account.status {
         AccountStatus::Frozen { until } => {
