@@ -184,7 +184,7 @@ pub struct ImportPage {
 pub struct ImportedSubscriber {
     /// The subscriber's number.
     pub msisdn: Msisdn,
-    /// Real-name tier.
+    /// Real-name tier. A person who is known here keeps the known one.
     pub tier: Tier,
     /// The language of SMS.
     pub language: Language,
@@ -287,8 +287,6 @@ named_enum! {
         LineChanged "line_changed",
         /// The policy allows the tier only with a name and a document.
         TierNotEarned "tier_not_earned",
-        /// The person's other numbers have another tier.
-        TierDiffers "tier_differs",
         /// The person has the maximum number of numbers.
         TooManyNumbers "too_many_numbers",
         /// The policy admits an SP only by an application.

@@ -3,7 +3,7 @@
 use crate::accounting::cdrs::{Cdr, CdrKind, Source, write as cdrs};
 use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::open_account::{self, NewAccount};
-use crate::accounts::{AccountStatus, untraced};
+use crate::accounts::{AccountStatus, Tier, untraced};
 use crate::base::ids::{AccountId, AnyId, Msisdn, StaffName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -90,19 +90,19 @@ pub(super) fn skip_reason(
         return (row.tier > policy.unverified_tier_max()).then_some(SkipReason::TierNotEarned);
     };
     let person = state.person(identity.key)?;
-    if person.granted != row.tier {
-        return Some(SkipReason::TierDiffers);
-    }
     (person.numbers.len() >= usize::from(policy.numbers_max)).then_some(SkipReason::TooManyNumbers)
 }
 
 /// Creates a subscriber who has no [`skip_reason`].
 pub(super) fn create(state: &mut State, import: &Import, row: &ImportedSubscriber) {
     let msisdn = row.msisdn;
-    open_account::register(state, msisdn, row.tier, row.language, &row.verifier, row.default_kind);
+    // A known person keeps the tier. Refusing another one would let the check reveal it.
+    let known = row.identity.as_ref().and_then(|identity| state.person(identity.key));
+    let tier = known.map_or(row.tier, |person| person.granted);
+    open_account::register(state, msisdn, tier, row.language, &row.verifier, row.default_kind);
     let mut kept_frozen = Vec::new();
     for account in &row.accounts {
-        let id = create_account(state, import, row, account);
+        let id = create_account(state, import, msisdn, tier, account);
         if account.frozen_by.is_some() || row.is_lost {
             state.accounts.by_id.get_mut(&id).expect("just created").status = AccountStatus::Frozen { until: None };
             movement::record_change(state, id, AccountChange::Frozen { until: None });
@@ -123,19 +123,19 @@ pub(super) fn create(state: &mut State, import: &Import, row: &ImportedSubscribe
         state.compliance.persons.spending.insert(code, &spending);
     }
     if let Some(identity) = &row.identity {
-        persons::verify::adopt_identity(state, msisdn, identity, row.tier);
+        persons::verify::adopt_identity(state, msisdn, identity, tier);
     }
     automatic_limits::assess::on_account_opened(state, msisdn);
 }
 
-fn create_account(state: &mut State, import: &Import, owner: &ImportedSubscriber, row: &ImportedAccount) -> AccountId {
-    let maximums = *state.policy.limits(row.kind(), owner.tier);
+fn create_account(state: &mut State, import: &Import, msisdn: Msisdn, tier: Tier, row: &ImportedAccount) -> AccountId {
+    let maximums = *state.policy.limits(row.kind(), tier);
     let daily_limit = row.daily_limit.unwrap_or(maximums.daily.max(row.per_payment_limit.unwrap_or_default()));
     let per_payment_limit = row.per_payment_limit.unwrap_or(maximums.per_payment.min(daily_limit));
     let id: AccountId = state.ids.issue(state.now, state.province);
     let new = NewAccount {
         id,
-        msisdn: owner.msisdn,
+        msisdn,
         kind: row.kind(),
         per_payment_limit,
         daily_limit,
@@ -151,10 +151,10 @@ fn create_account(state: &mut State, import: &Import, owner: &ImportedSubscriber
     if let Some(source) = &row.funding {
         state.rails.links.insert(id, &Link { source: source.clone(), open_calls: 0 });
         if let FundingSource::Card(card) = source {
-            binding::adopt_binding(state, owner.msisdn, id, card);
+            binding::adopt_binding(state, msisdn, id, card);
         }
     } else {
-        credit_opening_balance(state, import.number, owner.msisdn, id, row);
+        credit_opening_balance(state, import.number, msisdn, id, row);
     }
     id
 }

@@ -146,7 +146,8 @@ permissions! {
 
     PlanInstall "number_plan.install" [Operator, National] => [Operator, National] [] [] "更新号段表" "Install a number plan";
     NumberPort "number.port" [Operator, National] => [Operator, National] [] [] "导入携号转网文件" "Import a file of ported numbers";
-    ImportStart "import.start" [Operator] => [Finance] [] [] "迁入旧系统数据" "Check and start an import from another system";
+    ImportCheck "import.check" [Operator] => [] [] [AuditedRead] "校验迁入数据" "Compare the rows of an import with the subscribers here";
+    ImportStart "import.start" [Operator] => [Finance] [] [] "迁入旧系统数据" "Start an import from another system";
     ImportKeys "import.keys" [Operator] => [Security] [] [] "迁入商户密钥" "Allow an import to add the signing keys of SPs";
     ImportApply "import.apply" [Operator] => [] [] [] "执行数据迁入" "Send the pages of an approved import";
     ImportCancel "import.cancel" [Operator, Finance] => [] [] [] "取消数据迁入" "Stop the running import";

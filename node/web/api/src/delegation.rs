@@ -11,7 +11,7 @@ use axum::http::HeaderValue;
 use mpss_core::caller::Caller;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::staff::{Actor, Delegate, Name, Principal};
+use mpss_domain::staff::{Actor, Delegate, Name, Permission, Principal};
 use mpss_domain::{Msisdn, OrderId, PaymentId, ProvinceId, Refusal};
 use mpss_http::guard::is_write;
 use mpss_http::validation::{field, text};
@@ -111,6 +111,17 @@ impl ApiRequest {
     /// Returns `true` if the caller's requests can be delegated to other provinces.
     pub fn may_delegate(&self) -> bool {
         self.caller.principal().is_some_and(may_delegate)
+    }
+
+    /// Writes a request of staff to the audit log as a read with `permission`. Use this if only some requests to an
+    /// endpoint reveal personal data.
+    ///
+    /// # Errors
+    /// Fails if the record is not committed. The handler must then reveal nothing.
+    pub async fn audit_as(&self, api: &ApiParts, permission: Permission) -> Result<(), Problem> {
+        let Some(request) = self.staff_request() else { return Ok(()) };
+        let note = AuditEvent { action: permission.rule().name.to_owned(), ..request.note.clone() };
+        api.staff.audit_before(note).await.map_err(Problem::from_read_error)
     }
 
     pub(crate) fn staff_request(&self) -> Option<&StaffRequest> {

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use mpss_domain::staff::Name;
 use serde::Deserialize;
 
-use super::FileKind;
+use super::{FileError, FileKind};
 use crate::text_lines::Encoding;
 
 /// The name of the manifest's file.
@@ -48,6 +48,23 @@ impl FileEntry {
     #[must_use]
     pub fn has_digest(&self, sha256: &[u8]) -> bool {
         self.sha256.eq_ignore_ascii_case(&hex::encode(sha256))
+    }
+
+    /// Returns an error for each of the digest, the number of rows and the sum of `file` that differs from this entry.
+    #[must_use]
+    pub fn differences(&self, file: FileKind, sha256: &[u8], rows: u64, sum_fen: i64) -> Vec<FileError> {
+        let mut errors = Vec::new();
+        let mut report = |code, detail: String| errors.push(FileError::new(file, 0, code, detail));
+        if !self.has_digest(sha256) {
+            report("wrong_sha256", "the file differs from the manifest's; copy it again".to_owned());
+        }
+        if rows != self.rows {
+            report("wrong_row_count", format!("the file has {rows} rows, and the manifest states {}", self.rows));
+        }
+        if sum_fen != self.sum_fen {
+            report("wrong_total", format!("the rows sum to {sum_fen} fen, and the manifest states {}", self.sum_fen));
+        }
+        errors
     }
 }
 

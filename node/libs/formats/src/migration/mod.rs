@@ -106,6 +106,16 @@ impl FileKind {
     pub fn required_columns(self) -> &'static [&'static str] {
         &self.columns()[..[3, 2, 6, 4][self as usize]]
     }
+
+    /// Returns the columns whose amounts add up to the file's sum in the manifest.
+    #[must_use]
+    pub const fn summed_columns(self) -> &'static [&'static str] {
+        match self {
+            Self::Accounts => &["balance_fen"],
+            Self::Sps => &["owed_fen", "reserve_fen"],
+            Self::Ported | Self::Subscribers => &[],
+        }
+    }
 }
 
 /// An error in one of the files. It never quotes a cell.

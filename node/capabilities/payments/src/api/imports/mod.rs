@@ -21,6 +21,7 @@ use mpss_client::imports::{
 use mpss_core::request_error::RequestError;
 use mpss_domain::command::{ApplyImportPage, ApproveImportKeys, CancelImport, StartImport};
 use mpss_domain::migration::{Import, ImportTotals, PAGE_ROWS_MAX};
+use mpss_domain::staff::Permission;
 use mpss_domain::{Command, LogTime, Refusal, State as ProvinceState};
 use mpss_formats::migration::{Manifest, Page, Part};
 use mpss_http::approval::OperationResult;
@@ -39,7 +40,7 @@ const PAGE_TIMEOUT: Duration = Duration::from_secs(60);
 pub(super) fn routes() -> Vec<Route> {
     // A legacy id or a part of a digest can look like a phone number.
     vec![
-        route!(check, ImportStart).body_limit(4 * MIB).timeout(PAGE_TIMEOUT).unmasked(),
+        route!(check, ImportCheck).body_limit(4 * MIB).timeout(PAGE_TIMEOUT).unmasked(),
         route!(start, ImportStart).body_limit(16 * MIB).timeout(PAGE_TIMEOUT),
         route!(allow_keys, ImportKeys),
         route!(apply, ImportApply).body_limit(4 * MIB).timeout(PAGE_TIMEOUT).unmasked(),
@@ -92,7 +93,8 @@ async fn aside<T: Send + 'static>(api: &ApiState, work: impl FnOnce() -> T + Sen
 /// Check a page of an import.
 ///
 /// Changes nothing, and lists every error of the page. Send the pages in order, each with the previous receipt. The last
-/// one also compares the files with their manifest.
+/// one also compares the files with their manifest. Each page is an audited read, because its errors show which numbers
+/// have a subscriber.
 #[utoipa::path(
     post, path = "/v1/import-checks", tag = "imports", operation_id = "check_import_page",
     request_body = CheckImportPageRequest,
@@ -171,7 +173,7 @@ async fn allow_keys(State(api): State<ApiState>, call: ApiRequest) -> HandlerRes
 /// Apply the next page of an approved import.
 ///
 /// A row that the state no longer allows is skipped. A page that is already processed changes nothing, and gets its
-/// results again.
+/// results again, as an audited read.
 #[utoipa::path(
     post, path = "/v1/import-pages", tag = "imports", operation_id = "apply_import_page",
     request_body = ApplyImportPageRequest,
@@ -193,7 +195,10 @@ async fn apply(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         return Err(Problem::refused(Refusal::ImportInvalid).with_detail(error.to_string()));
     }
     let is_processed = |state: &ProvinceState| state.import(import).is_some_and(|row| index < row.cursor);
-    if !api.context.replica.read(is_processed) {
+    if api.context.replica.read(is_processed) {
+        // The state has no digest of a processed page, so the rows may be any, and their results reveal as much as a check.
+        call.audit_as(&api, Permission::ImportCheck).await?;
+    } else {
         let command = ApplyImportPage { import, index, digest, rest, page: contents.rows.clone() };
         api.propose(call.request(key, &(import, index, digest)), Command::ApplyImportPage(Box::new(command))).await?;
     }

@@ -72,13 +72,8 @@ impl Contents {
     }
 
     fn add(&mut self, reader: &RowReader, file: FileKind, cells: &mut Cells<'_>) {
-        let summed: &[&'static str] = match file {
-            FileKind::Accounts => &["balance_fen"],
-            FileKind::Sps => &["owed_fen", "reserve_fen"],
-            FileKind::Ported | FileKind::Subscribers => &[],
-        };
         // A row with another error still counts, so that it does not make the total wrong too.
-        let amounts = summed.iter().filter_map(|column| cells::fen(column, cells.row.get(column)).ok());
+        let amounts = file.summed_columns().iter().filter_map(|column| cells::fen(column, cells.row.get(column)).ok());
         let is_bounded = |amount: &Money| file == FileKind::Sps || amount.abs() <= Money::REQUEST_MAX;
         self.tally.sums_fen[file as usize] += amounts.filter(is_bounded).sum::<Money>().as_fen();
         let line = cells.row.line;
@@ -235,7 +230,6 @@ const fn explain(reason: SkipReason) -> (&'static str, &'static str) {
         SkipReason::SubscriberExists => ("msisdn", "the number has a subscriber here; an import merges nothing"),
         SkipReason::LineChanged => ("msisdn", "the line has ended or changed its owner since the cut-off"),
         SkipReason::TierNotEarned => ("tier", "the policy allows this tier only with full_name and id_number"),
-        SkipReason::TierDiffers => ("tier", "the person has another tier here"),
         SkipReason::TooManyNumbers => ("id_number", "the person has the most numbers that persons.numbers_max allows"),
         SkipReason::SpApplicationRequired => ("", "import SPs before the policy sets merchants.profile_required"),
         SkipReason::Invalid => ("", "the accounts of the subscriber need different legacy ids"),

@@ -107,21 +107,8 @@ impl Receipt {
     pub(super) fn complete(&mut self, manifest: &Manifest) -> Result<Vec<FileError>, Problem> {
         let mut errors = Vec::new();
         for (file, entry) in manifest.listed() {
-            let rows = self.rows[file as usize];
-            let sum_fen = self.sums_fen[file as usize];
-            let mut report = |code, detail: String| errors.push(FileError::new(file, 0, code, detail));
-            if !entry.has_digest(&self.hasher(file)?.finalize()) {
-                report("wrong_sha256", "the file differs from the manifest's; copy it again".to_owned());
-            }
-            if rows != entry.rows {
-                report("wrong_row_count", format!("the file has {rows} rows, and the manifest states {}", entry.rows));
-            }
-            if sum_fen != entry.sum_fen {
-                report(
-                    "wrong_total",
-                    format!("the rows sum to {sum_fen} fen, and the manifest states {}", entry.sum_fen),
-                );
-            }
+            let at = file as usize;
+            errors.extend(entry.differences(file, &self.hasher(file)?.finalize(), self.rows[at], self.sums_fen[at]));
         }
         self.errors += errors.len() as u64;
         self.is_complete = true;

@@ -104,6 +104,25 @@ async fn rows_other_than_those_of_the_manifest_are_neither_requested_nor_applied
 }
 
 #[tokio::test(start_paused = true)]
+async fn check_and_repeated_page_are_audited_reads() {
+    let api = TestApi::open().await;
+    let reads = async || {
+        let log = api.execute(TestRequest::get("/v1/audit").token("dev-auditor")).await.is(200).json();
+        let lines = log["lines"].as_array().unwrap().iter().filter_map(Value::as_str);
+        let records = lines.map(|line| serde_json::from_str::<Value>(line).unwrap());
+        records.filter(|record| record["action"] == "import.check" && record["outcome"] == "read").count()
+    };
+    let wave = Wave::new();
+    let receipt = wave.check(&api, true).await["receipt"].clone();
+    assert_eq!(reads().await, 1);
+    wave.start(&api, &receipt).await.is(200);
+    wave.apply(&api, "page").await.is(200);
+    assert_eq!(reads().await, 1);
+    Wave::forged().apply(&api, "probe").await.is(200);
+    assert_eq!(reads().await, 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn imported_hash_is_replaced_by_the_first_accepted_request_and_not_while_locked() {
     for wrong_passwords in [1, 5] {
         let api = TestApi::open().await;
