@@ -12,7 +12,8 @@ use super::staff::StaffArguments;
 #[command(after_help = "\
 Examples:
   mpss import --check wave-1
-  mpss import --wait wave-1")]
+  mpss import --wait wave-1
+  mpss import --totals wave-1")]
 pub struct ImportArguments {
     /// The directory with manifest.toml, and with ported.csv, subscribers.csv, accounts.csv or sps.csv
     #[arg(required_unless_present = "cancel")]
@@ -22,8 +23,12 @@ pub struct ImportArguments {
     #[arg(long)]
     pub check: bool,
 
+    /// Only print the totals and hashes that the checkers must see in the request; needs no node
+    #[arg(long, conflicts_with = "check")]
+    pub totals: bool,
+
     /// Stop the running import; the rows that were applied remain
-    #[arg(long, conflicts_with_all = ["dir", "check"])]
+    #[arg(long, conflicts_with_all = ["dir", "check", "totals"])]
     pub cancel: bool,
 
     /// The file that maps legacy ids to new ones; by default result.csv in DIR

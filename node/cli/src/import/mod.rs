@@ -3,6 +3,7 @@
 mod check;
 mod files;
 mod repeats;
+mod totals;
 
 use std::fs::File;
 use std::io::Write;
@@ -28,6 +29,9 @@ const RESULT_COLUMNS: [&str; 6] = ["file", "line", "legacy_id", "result", "id", 
 pub(super) fn run(arguments: &ImportArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.options.json);
     let files = arguments.dir.as_deref().map(Files::open).transpose()?;
+    if let Some(files) = files.as_ref().filter(|_| arguments.totals) {
+        return totals::print(files, printer);
+    }
     let operator = OperatorClient::of(&arguments.options.operator)?;
     let summary = match files {
         None => cancel(&operator)?,
