@@ -27,6 +27,7 @@ pub mod general_ledger;
 pub mod notes;
 pub(crate) mod posting;
 pub mod reconciliation;
+pub mod record_parts;
 pub(crate) mod retention;
 pub mod settlement;
 pub mod terms;

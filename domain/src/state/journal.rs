@@ -213,7 +213,7 @@ impl JournalBody {
             Self::CdrFileClosed(file) => Some((accounting::CDR_FILES, file.number)),
             Self::DayCertified(day, _) => Some((accounting::certificate_stream(*day), 1)),
             Self::Counted(batch) => Some((statistics::BATCHES, batch.number)),
-            Self::DayTotalled(totals) => Some((DAY_TOTALS, totals.day.0.into())),
+            Self::DayTotalled(totals) if totals.part.is_first() => Some((DAY_TOTALS, totals.day.0.into())),
             Self::Bookmarked(bookmark) => Some((bookmark.topic.stream(), bookmark.number)),
             Self::Cold(record) => record.stream(),
             _ => None,

@@ -4,6 +4,7 @@
 use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail};
 use crate::accounting::counterparty::Counterparty;
+use crate::accounting::record_parts;
 use crate::base::ids::{IssuedId, SpId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -68,8 +69,8 @@ pub(crate) fn end_entry(state: &mut State) {
 pub(crate) fn end_day(state: &mut State) {
     let day = state.open_day();
     let totals = state.statistics.totals.end_day(day);
-    if !totals.totals.is_empty() {
-        state.entry.record(None, JournalBody::DayTotalled(Box::new(totals)));
+    for (part, totals) in record_parts::split(&totals).filter(|(_, totals)| !totals.is_empty()) {
+        state.entry.record(None, JournalBody::DayTotalled(Box::new(DayTotals { day, part, totals })));
     }
 }
 
@@ -116,14 +117,14 @@ impl TotalRows {
     }
 
     /// Removes and returns the totals of `day`, which has ended.
-    fn end_day(&mut self, day: BusinessDay) -> DayTotals {
+    fn end_day(&mut self, day: BusinessDay) -> Vec<(TotalKey, Total)> {
         while let Some((&key, _)) = self.sold.first().filter(|((sold_on, _), _)| sold_on.0 + SALES_DAYS <= day.next().0)
         {
             self.sold.remove(&key);
         }
         self.sold_today = Money::ZERO;
         self.orders_today = 0;
-        DayTotals { day, totals: std::mem::take(&mut self.open).iter().map(|(key, total)| (*key, *total)).collect() }
+        std::mem::take(&mut self.open).iter().map(|(key, total)| (*key, *total)).collect()
     }
 
     fn sum(&mut self, key: TotalKey, more: Total) {
@@ -184,5 +185,29 @@ impl TotalRows {
             let is_accrued = matches!(reason, PostingReason::Fee(_));
             self.sum(TotalKey::ChannelFees { contra, is_accrued }, Total::one(fee));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::accounting::record_parts::PART_ROWS_MAX;
+    use crate::base::ids::ProvinceId;
+
+    #[test]
+    fn totals_of_many_sps_are_journaled_in_parts_with_one_place_in_the_stream() {
+        let mut state = State::new(ProvinceId::new(44).expect("a province"));
+        state.entry.index = 1;
+        for bits in 1..=PART_ROWS_MAX as u64 + 1 {
+            let key = TotalKey::Sales { sp: SpId::from_bits(bits), sold_on: state.open_day() };
+            state.statistics.totals.sum(key, Total::one(Money::fen(1)));
+        }
+        end_day(&mut state);
+        let describe = |body: &JournalBody| match body {
+            JournalBody::DayTotalled(of_day) => (of_day.totals.len(), body.stream().is_some()),
+            other => panic!("{other:?}"),
+        };
+        let parts: Vec<_> = state.entry.journal.iter().map(|record| describe(&record.body)).collect();
+        assert_eq!(parts, [(PART_ROWS_MAX, true), (1, false)]);
     }
 }

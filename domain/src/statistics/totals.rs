@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::PartyKey;
+use crate::accounting::record_parts::RecordPart;
 use crate::accounts::AccountKind;
 use crate::base::ids::{ProvinceId, SpId};
 use crate::base::money::Money;
@@ -14,7 +15,7 @@ use crate::ledger::LedgerAccount;
 use crate::orders::Channel;
 use crate::products::Application;
 
-/// The journal stream of [`DayTotals`], numbered by day. A day without totals has no record.
+/// The journal stream of the first parts of [`DayTotals`], numbered by day. A day without totals has no record.
 pub const DAY_TOTALS: u64 = u64::MAX - 33;
 /// Number of days, including the open one, for which the state has each SP's net sales.
 pub const SALES_DAYS: u32 = 14;
@@ -78,6 +79,8 @@ pub struct Total {
 pub struct DayTotals {
     /// The accounting day.
     pub day: BusinessDay,
+    /// The part of the day's totals that this record holds.
+    pub part: RecordPart,
     /// The totals, in ascending order of their keys.
     pub totals: Vec<(TotalKey, Total)>,
 }

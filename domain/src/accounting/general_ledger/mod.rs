@@ -11,6 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::counterparty::Counterparty;
+use crate::accounting::record_parts::RecordPart;
 use crate::base::ids::{ApprovalId, LayoutName, RecordPosition};
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
@@ -24,6 +25,8 @@ use crate::ledger::{LedgerAccount, TrialBalanceLine};
 pub struct DayBalances {
     /// The day that has ended.
     pub day: BusinessDay,
+    /// The part of the accounts that this record holds. Only the first has the suspense items.
+    pub part: RecordPart,
     pub(crate) wallets: Turnover,
     pub(crate) others: Vec<(LedgerAccount, Turnover)>,
     /// The suspense items; `None` if too many differences were open to sum them during the cut.
@@ -31,6 +34,11 @@ pub struct DayBalances {
 }
 
 impl DayBalances {
+    /// Adds the accounts of a later part.
+    pub fn append(&mut self, later: Self) {
+        self.others.extend(later.others);
+    }
+
     /// Returns the cumulative turnover of every account.
     #[must_use]
     pub fn lines(&self) -> Vec<TrialBalanceLine> {

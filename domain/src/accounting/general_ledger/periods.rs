@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crate::accounting::general_ledger::{DayBalances, SuspenseGroup};
+use crate::accounting::record_parts;
 use crate::base::ids::RecordPosition;
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -15,12 +16,17 @@ const AGED_DIFFERENCES_MAX: usize = 20_000;
 
 /// Journals the balances of `day`, which also apply to the skipped days between it and the open day.
 pub(crate) fn record_balances(state: &mut State, day: BusinessDay) {
-    let suspense = (state.accounting.balancing.open.len() <= AGED_DIFFERENCES_MAX).then(|| suspense_groups(state, day));
+    let mut suspense =
+        (state.accounting.balancing.open.len() <= AGED_DIFFERENCES_MAX).then(|| suspense_groups(state, day));
     let (wallets, others) = state.books.turnovers();
-    let balances = DayBalances { day, wallets, others, suspense };
-    let position = state.entry.record(None, JournalBody::DayBalances(Box::new(balances)));
     let last_day = BusinessDay(state.open_day().0 - 1);
-    state.accounting.ledger.cuts.insert(last_day, (day, position));
+    for (part, others) in record_parts::split(&others) {
+        let balances = DayBalances { day, part, wallets, others, suspense: suspense.take() };
+        let position = state.entry.record(None, JournalBody::DayBalances(Box::new(balances)));
+        if part.is_first() {
+            state.accounting.ledger.cuts.insert(last_day, (day, position));
+        }
+    }
 }
 
 fn suspense_groups(state: &State, day: BusinessDay) -> Vec<SuspenseGroup> {

@@ -1,12 +1,12 @@
-//! Reads the daily totals of a period: one journal record for each day that has ended, and the state for the open day.
+//! Reads the daily totals of a period: the journal for each day that has ended, and the state for the open day.
 
 use std::ops::RangeInclusive;
 
 use mpss_cluster::StreamStop;
 use mpss_cluster::journal::JournalStore;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::statistics::totals::{DAY_TOTALS, Total, TotalKey};
-use mpss_domain::{BusinessDay, State};
+use mpss_domain::statistics::totals::{DAY_TOTALS, DayTotals, Total, TotalKey};
+use mpss_domain::{BusinessDay, RecordPosition, State};
 
 use super::journal::{self, JournalError};
 use crate::context::Context;
@@ -39,11 +39,29 @@ pub async fn for_each(
 /// Returns the totals of a day that is cut, or `None` if they may be in an accepted loss. Blocks.
 fn of_day(journal: &JournalStore, day: BusinessDay) -> Result<Option<Vec<(TotalKey, Total)>>, JournalError> {
     let mut part = journal.stream_part(DAY_TOTALS, day.0.into(), 1)?;
-    match (part.records.pop().map(|record| record.body), part.stop) {
-        (Some(JournalBody::DayTotalled(of_day)), _) => Ok(Some(of_day.totals)),
+    match (part.records.pop().map(|record| (record.position, record.body)), part.stop) {
+        (Some((position, JournalBody::DayTotalled(first))), _) => with_later_parts(journal, position, *first),
         (_, StreamStop::End { .. }) => Ok(Some(Vec::new())),
         (_, StreamStop::Limit | StreamStop::EndAfterLoss { .. }) => Ok(None),
         (_, StreamStop::Gap) => Err(JournalError::Behind),
         (_, StreamStop::Lost) => Err(JournalError::Lost),
     }
+}
+
+/// Returns the totals of `first`, which is at `position`, and of the parts after it, or `None` if one is lost. Blocks.
+fn with_later_parts(
+    journal: &JournalStore,
+    position: RecordPosition,
+    first: DayTotals,
+) -> Result<Option<Vec<(TotalKey, Total)>>, JournalError> {
+    let mut totals = first.totals;
+    for later in first.part.later_positions(position) {
+        match journal.get(later).map(|record| record.body).map_err(JournalError::from) {
+            Ok(JournalBody::DayTotalled(part)) => totals.extend(part.totals),
+            Ok(_) => return Err(JournalError::Unreadable(format!("another record replaces totals of {}", first.day))),
+            Err(JournalError::Lost) => return Ok(None),
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Some(totals))
 }

@@ -58,9 +58,16 @@ pub(crate) async fn journaled(
     day: BusinessDay,
 ) -> Result<Option<Box<DayBalances>>, RequestError> {
     let Some(position) = state.balances_position(day) else { return Ok(None) };
-    journal::read_at(context, position.index(), move |journal| match journal.get(position)?.body {
-        JournalBody::DayBalances(balances) => Ok(Some(balances)),
-        _ => Err(JournalError::Unreadable(format!("another record replaces the balances of {day}"))),
+    journal::read_at(context, position.index(), move |journal| {
+        let part_at = |position| match journal.get(position)?.body {
+            JournalBody::DayBalances(balances) => Ok(balances),
+            _ => Err(JournalError::Unreadable(format!("another record replaces the balances of {day}"))),
+        };
+        let mut balances = part_at(position)?;
+        for later in balances.part.later_positions(position) {
+            balances.append(*part_at(later)?);
+        }
+        Ok(Some(balances))
     })
     .await
 }
