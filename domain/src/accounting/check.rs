@@ -186,6 +186,10 @@ pub(crate) fn check_accounting(state: &State) -> Result<(), String> {
             }
         )
     };
+    let open = state.settlements().filter(|row| !row.is_final()).map(|row| row.id);
+    if !open.eq(rows.settlements.open.iter().map(|(id, ())| *id)) {
+        return Err("the index of open settlements is wrong".to_owned());
+    }
     let in_flight = state.settlements().filter(paying).map(|row| row.payout).sum();
     let wallets = Comparison::of("wallets against all records", books.wallets_total(), rows.cdrs.wallets);
     let compared = [

@@ -128,7 +128,7 @@ pub(crate) fn release_payouts(state: &mut State, command: &ReleasePayouts) -> Re
         return Ok(Outcome::Done);
     }
     // This includes payouts without a reference, which staff have charged to an SP by an adjustment.
-    let unpaid = state.settlements().filter(|row| row.payout.is_positive()).filter(|row| {
+    let unpaid = state.open_settlements().filter(|row| row.payout.is_positive()).filter(|row| {
         matches!(row.status, SettlementStatus::Drawn | SettlementStatus::Approved | SettlementStatus::Returned)
     });
     for row in unpaid.cloned().collect::<Vec<_>>() {

@@ -2,7 +2,7 @@
 
 use crate::base::ids::{EffectId, Msisdn};
 use crate::base::time::LogTime;
-use crate::sms::{SmsRecord, SmsTotals};
+use crate::sms::{SmsRecord, SmsStatus, SmsTotals};
 use crate::state::State;
 
 impl State {
@@ -18,6 +18,26 @@ impl State {
         let of = self.sms.by_msisdn.iter_from((msisdn, EffectId(0)));
         let ids = of.map(|(key, ())| *key).take_while(move |(recipient, _)| *recipient == msisdn);
         ids.filter_map(|(_, id)| self.sms_record(id))
+    }
+
+    /// Returns the ids below `end` that may be those of SMS to a number, newest first: the ids of its delivery records,
+    /// and of all effects, because the outbox has no index by number.
+    pub fn sms_candidates(&self, msisdn: Msisdn, end: EffectId) -> impl Iterator<Item = EffectId> {
+        let keys = self.sms.by_msisdn.iter_before((msisdn, end)).map(|(key, ())| *key);
+        let mut records = keys.take_while(move |(recipient, _)| *recipient == msisdn).map(|(_, id)| id).peekable();
+        let mut effects = self.outbox.effects.iter_before(end).map(|(id, _)| *id).peekable();
+        std::iter::from_fn(move || {
+            let id = *records.peek().max(effects.peek())?;
+            records.next_if_eq(&id);
+            effects.next_if_eq(&id);
+            Some(id)
+        })
+    }
+
+    /// Returns the number of SMS in the outbox that have not been submitted to an SMSC.
+    #[must_use]
+    pub fn waiting_sms(&self) -> u64 {
+        (self.outbox.sms_count as u64).saturating_sub(self.sms.totals.of(SmsStatus::Sending))
     }
 
     /// Returns the part that is submitted for a number and awaits the SMSC's response.

@@ -215,3 +215,18 @@ fn slow_smsc_reports_every_purchase_once_and_starves_no_number() {
     }
     assert_eq!(reported, [(100, Money::fen(700)); 20]);
 }
+
+#[test]
+fn sms_in_every_stage_is_a_candidate_once_and_waits_only_until_it_is_submitted() {
+    let mut state = new_state();
+    let sent = send(&mut state, 0, 1);
+    let waiting = queue(&mut state, 0);
+    send(&mut state, 1, 1);
+    let sending = queue(&mut state, 0);
+    update(&mut state, sending, 0, PartUpdate::Submitting { parts: 1 });
+    let to_another = queue(&mut state, 1);
+    let below = |end| state.sms_candidates(number(0), end).collect::<Vec<_>>();
+    assert_eq!(below(EffectId(u64::MAX)), [to_another, sending, waiting, sent]);
+    assert_eq!(below(sending), [waiting, sent]);
+    assert_eq!(state.waiting_sms(), 2);
+}

@@ -22,7 +22,13 @@ impl State {
 
     /// Returns the differences that are not final, oldest first.
     pub fn open_differences(&self) -> impl Iterator<Item = &Difference> {
-        self.accounting.balancing.open.iter().filter_map(|(id, ())| self.difference(*id))
+        self.open_differences_after(None)
+    }
+
+    /// Like [`Self::differences_after`], for those that are not final.
+    pub fn open_differences_after(&self, after: Option<DifferenceId>) -> impl Iterator<Item = &Difference> {
+        let from = DifferenceId::from_bits(after.map_or(0, |id| id.bits().saturating_add(1)));
+        self.accounting.balancing.open.iter_from(from).filter_map(|(id, ())| self.difference(*id))
     }
 
     /// Returns the differences that hold money in `suspense`, oldest first.

@@ -26,6 +26,17 @@ impl State {
         self.accounting.cash.entries.iter().map(|(_, row)| row)
     }
 
+    /// Returns the statement entries with ids greater than `after` (all if `None`), in order of import.
+    pub fn statement_entries_after(&self, after: Option<DifferenceId>) -> impl Iterator<Item = &StatementEntry> {
+        let from = DifferenceId::from_bits(after.map_or(0, |id| id.bits().saturating_add(1)));
+        self.accounting.cash.entries.iter_from(from).map(|(_, row)| row)
+    }
+
+    /// Returns the statement entries before `end`, or all, newest first.
+    pub fn statement_entries_before(&self, end: Option<DifferenceId>) -> impl Iterator<Item = &StatementEntry> {
+        self.accounting.cash.entries.iter_before(end.unwrap_or(DifferenceId::from_bits(u64::MAX))).map(|(_, row)| row)
+    }
+
     /// Returns the entries of all versions of a statement, in unspecified order.
     pub fn statement_entries_of(&self, run: RunId) -> impl Iterator<Item = &StatementEntry> {
         let rows = self.accounting.cash.by_run.iter_from((run, 0)).take_while(move |((of, _), _)| *of == run);

@@ -185,7 +185,8 @@ pub(crate) fn agreement_changed(state: &mut State, new: &Agreement) {
                     .as_ref()
                     .is_some_and(|result| result.no_agreement || result.flooded || result.fee_plan != new.channel_fees))
     };
-    for id in state.runs().filter(covered).map(|run| run.id).collect::<Vec<_>>() {
+    let since_valid = state.runs_of_days(new.valid_from..=BusinessDay(u32::MAX));
+    for id in since_valid.into_iter().filter(covered).map(|run| run.id).collect::<Vec<_>>() {
         schedule_rematch(state, id);
     }
     schedule::request_pass(state);
@@ -197,5 +198,28 @@ pub(crate) fn agreement_changed(state: &mut State, new: &Agreement) {
         expect_files(state, yesterday);
     } else if state.is_file_needed(&new.counterparty, yesterday) {
         expect_file(state, &new.counterparty, yesterday);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::base::ids::ProvinceId;
+
+    #[test]
+    fn runs_of_days_are_those_of_every_counterparty_oldest_first() {
+        let mut state = State::new(ProvinceId::new(44).expect("a province"));
+        state.now = BusinessDay(20_790).start();
+        for day in 20_780..20_790 {
+            for agent in (0..20).filter(|agent| (agent + day) % 3 > 0) {
+                expect_file(&mut state, &Counterparty::agent(&agent.to_string()), BusinessDay(day));
+            }
+        }
+        for (first, last) in [(20_770, 20_779), (20_780, 20_780), (20_783, 20_785), (20_789, 20_799)] {
+            let days = BusinessDay(first)..=BusinessDay(last);
+            let expected: Vec<_> = state.runs().filter(|run| days.contains(&run.day)).map(|run| run.id).collect();
+            let found: Vec<_> = state.runs_of_days(days).iter().map(|run| run.id).collect();
+            assert_eq!(found, expected, "{first}");
+        }
     }
 }

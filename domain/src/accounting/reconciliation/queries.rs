@@ -1,12 +1,13 @@
 //! Queries for reconciliation runs.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use crate::accounting::balancing::DifferenceStatus;
 use crate::accounting::cash::{OPENING, queries as cash};
-use crate::accounting::counterparty::Counterparty;
+use crate::accounting::counterparty::{Counterparty, PartyKey};
 use crate::accounting::reconciliation::{Class, Count, Run, RunStatus, coverage};
-use crate::base::ids::RunId;
+use crate::base::ids::{IssuedId, RunId};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::state::State;
@@ -40,6 +41,27 @@ impl State {
         self.accounting.runs.runs.iter().map(|(_, run)| run)
     }
 
+    /// Returns the runs with ids greater than `after` (all if `None`), oldest first.
+    pub fn runs_after(&self, after: Option<RunId>) -> impl Iterator<Item = &Run> {
+        let from = RunId::from_bits(after.map_or(0, |id| id.bits().saturating_add(1)));
+        self.accounting.runs.runs.iter_from(from).map(|(_, run)| run)
+    }
+
+    /// Returns the runs of `days`, oldest first. Does not read those of other days.
+    #[must_use]
+    pub fn runs_of_days(&self, days: RangeInclusive<BusinessDay>) -> Vec<&Run> {
+        let by_day = &self.accounting.runs.by_day;
+        let party_from = |key: u64| by_day.iter_from((PartyKey(key), BusinessDay(0))).next().map(|((of, _), _)| *of);
+        let mut runs = Vec::new();
+        for party in std::iter::successors(party_from(0), |party| party_from(party.0.checked_add(1)?)) {
+            let rows = by_day.iter_from((party, *days.start()));
+            let rows = rows.take_while(|((of, day), _)| *of == party && day <= days.end());
+            runs.extend(rows.filter_map(|(_, id)| self.run(*id)));
+        }
+        runs.sort_unstable_by_key(|run| run.id);
+        runs
+    }
+
     /// Returns a counterparty's runs, in order of day.
     pub fn runs_of(&self, counterparty: &Counterparty) -> impl Iterator<Item = &Run> + use<'_> {
         let key = counterparty.key();
@@ -64,11 +86,16 @@ impl State {
             })
     }
 
+    /// Returns the runs that need to be matched or rematched, oldest first.
+    pub fn runs_to_match(&self) -> impl Iterator<Item = &Run> {
+        let watched = self.accounting.runs.watched.iter().filter_map(|(id, ())| self.run(*id));
+        watched.filter(|run| self.is_to_match(run))
+    }
+
     /// Returns the run that the leader should match next, which is the one with the earliest day.
     #[must_use]
     pub fn next_to_match(&self) -> Option<&Run> {
-        let watched = self.accounting.runs.watched.iter().filter_map(|(id, ())| self.run(*id));
-        watched.filter(|run| self.is_to_match(run)).min_by_key(|run| run.day)
+        self.runs_to_match().min_by_key(|run| run.day)
     }
 
     /// Returns the status of a run. Only the leader knows of [`RunStatus::Reading`], which is reported as `Matching`

@@ -53,6 +53,11 @@ pub(crate) fn store(state: &mut State, row: Settlement) {
     if row.status == SettlementStatus::Approved && row.payout.is_positive() && (may_pay || !row.calls.is_empty()) {
         schedule::request_pass(state);
     }
+    if row.is_final() {
+        state.accounting.settlements.open.remove(&row.id);
+    } else {
+        state.accounting.settlements.open.insert(row.id, ());
+    }
     state.accounting.settlements.by_party.insert((row.counterparty.key(), row.id), ());
     state.accounting.settlements.rows.insert(row.id, row);
 }

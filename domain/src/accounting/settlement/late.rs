@@ -26,7 +26,7 @@ pub(crate) fn late_settlements(state: &State, now: LogTime) -> impl Iterator<Ite
         let cause = missing.map(|day| format!(", waiting for the file of {day}")).unwrap_or_default();
         Some((format!("{counterparty} due {due_on}: not drawn{cause}"), since))
     });
-    let open = state.settlements().filter(|row| !row.is_final()).filter_map(move |row| {
+    let open = state.open_settlements().filter_map(move |row| {
         let due_on = policy.first_working_day_from(row.due_on.max(row.upto_day.next()));
         // Only a statement shows a payment. If there is none, the alarm waits one more working day.
         let known_on = if confirmed >= Some(due_on) { due_on } else { due_on.next() };

@@ -291,6 +291,8 @@ impl ExpectedMovement {
 pub(crate) struct SettlementRows {
     pub(crate) rows: Table<SettlementId, Settlement, 16>,
     pub(crate) by_party: Table<(PartyKey, SettlementId), (), 128>,
+    /// The settlements that are not final.
+    pub(crate) open: Table<SettlementId, (), 128>,
     pub(crate) payouts: Table<u64, Payout, 32>,
     pub(crate) last_payout: u64,
     pub(crate) files: Table<PayoutFileId, PayoutFile, 8>,

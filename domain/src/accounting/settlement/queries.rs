@@ -19,6 +19,22 @@ impl State {
         self.accounting.settlements.rows.iter().map(|(_, row)| row)
     }
 
+    /// Returns the settlements with ids greater than `after` (all if `None`), oldest first.
+    pub fn settlements_after(&self, after: Option<SettlementId>) -> impl Iterator<Item = &Settlement> {
+        let from = SettlementId::from_bits(after.map_or(0, |id| id.bits().saturating_add(1)));
+        self.accounting.settlements.rows.iter_from(from).map(|(_, row)| row)
+    }
+
+    /// Returns all retained settlements, newest first.
+    pub fn newest_settlements(&self) -> impl Iterator<Item = &Settlement> {
+        self.accounting.settlements.rows.iter_before(SettlementId::from_bits(u64::MAX)).map(|(_, row)| row)
+    }
+
+    /// Returns the settlements that are not final, oldest first.
+    pub fn open_settlements(&self) -> impl Iterator<Item = &Settlement> {
+        self.accounting.settlements.open.iter().filter_map(|(id, ())| self.settlement(*id))
+    }
+
     /// Returns the retained settlements with one counterparty, oldest first.
     pub fn settlements_of(&self, counterparty: &Counterparty) -> impl Iterator<Item = &Settlement> + use<'_> {
         let key = self.party(counterparty).map(|_| counterparty.key());

@@ -66,6 +66,16 @@ impl State {
         self.compliance.risk.cases.iter().map(|(_, case)| case)
     }
 
+    /// Returns the risk cases before `end`, or all, newest first.
+    pub fn risk_cases_before(&self, end: Option<WorkOrderId>) -> impl Iterator<Item = &RiskCase> {
+        self.compliance.risk.cases.iter_before(end.unwrap_or(WorkOrderId::from_bits(u64::MAX))).map(|(_, case)| case)
+    }
+
+    /// Returns the open risk cases, oldest first. Reads the open work orders.
+    pub fn open_risk_cases(&self) -> impl Iterator<Item = &RiskCase> {
+        self.open_work_orders().filter_map(|row| self.risk_case(row.id))
+    }
+
     /// Returns the risk cases about a subject, oldest first.
     pub fn risk_cases_of(&self, subject: RiskSubject) -> impl Iterator<Item = &RiskCase> {
         let keys = self.compliance.risk.by_subject.iter_from((subject, WorkOrderId::from_bits(0)));

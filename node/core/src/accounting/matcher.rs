@@ -81,7 +81,7 @@ pub(super) async fn run_matcher(context: Context, term: LeadershipTerm) {
                 !state.has_job_failed(Job::Matching(run.id, run.pass))
                     && failed.get(&run.id).is_none_or(|known| known.pass != run.pass || known.retry_at <= now)
             };
-            let others = || state.runs().filter(|run| state.is_to_match(run)).filter(is_due).min_by_key(|run| run.day);
+            let others = || state.runs_to_match().filter(is_due).min_by_key(|run| run.day);
             state.next_to_match().map(|first| Some(first).filter(is_due).or_else(others).map(|run| (run.id, run.pass)))
         });
         match next {

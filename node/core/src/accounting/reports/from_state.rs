@@ -8,7 +8,7 @@ use crate::accounting::csv_writer::{CsvWriter, fen, optional, trusted};
 
 /// Lists the fees charged in the files of counterparties that collect money for us.
 pub(super) fn channel_costs(state: &State, scope: &Scope, writer: &mut CsvWriter) {
-    let mut runs: Vec<_> = state.runs().filter(|run| (scope.from..=scope.to).contains(&run.day)).collect();
+    let mut runs = state.runs_of_days(scope.from..=scope.to);
     runs.retain(|run| run.counterparty.is_channel());
     runs.sort_by_key(|run| (run.day, &run.counterparty));
     for run in runs {
