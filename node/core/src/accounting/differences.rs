@@ -6,7 +6,7 @@ use futures::StreamExt as _;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
 use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::{BusinessDay, Money, Msisdn, RunId, State};
+use mpss_domain::{BusinessDay, DifferenceId, Money, Msisdn, RunId, State};
 
 use super::csv_writer::{CsvWriter, Download, EMPTY, Field, fen, optional, time, trusted, untrusted};
 
@@ -34,34 +34,45 @@ pub struct Filter {
     pub counterparty: Option<Counterparty>,
     /// Matches differences of this day.
     pub day: Option<BusinessDay>,
+    /// Matches only differences that are not final.
+    pub is_unresolved: bool,
 }
 
 impl Filter {
-    /// Returns the matching differences, oldest first.
+    /// Returns the differences after `after` that may match, oldest first, from the narrowest index.
     #[must_use]
-    pub fn select<'a>(&self, state: &'a State) -> Vec<&'a Difference> {
-        let is_wanted = |row: &&Difference| {
-            self.class.is_none_or(|class| row.class == class)
-                && self.status.is_none_or(|status| row.status == status)
-                && self.counterparty.as_ref().is_none_or(|with| row.counterparty == *with)
-                && self.day.is_none_or(|day| row.day == day)
-        };
+    pub fn candidates<'a>(
+        &self,
+        state: &'a State,
+        after: Option<DifferenceId>,
+    ) -> Box<dyn Iterator<Item = &'a Difference> + 'a> {
         match self.run {
             Some(run) => {
-                let by_id = state.differences_of(run).filter(is_wanted).map(|row| (row.id, row));
-                by_id.collect::<BTreeMap<_, _>>().into_values().collect()
+                let by_id = state.differences_of(run).filter(|row| Some(row.id) > after).map(|row| (row.id, row));
+                Box::new(by_id.collect::<BTreeMap<_, _>>().into_values())
             }
-            None if self.status.is_some_and(|status| !status.is_final()) => {
-                state.open_differences().filter(is_wanted).collect()
+            None if self.is_unresolved || self.status.is_some_and(|status| !status.is_final()) => {
+                Box::new(state.open_differences_after(after))
             }
-            None => state.differences_after(None).filter(is_wanted).collect(),
+            None => Box::new(state.differences_after(after)),
         }
+    }
+
+    /// Returns `true` if one of the [`Self::candidates`] matches.
+    #[must_use]
+    pub fn matches(&self, row: &Difference) -> bool {
+        self.class.is_none_or(|class| row.class == class)
+            && self.status.is_none_or(|status| row.status == status)
+            && self.counterparty.as_ref().is_none_or(|with| row.counterparty == *with)
+            && self.day.is_none_or(|day| row.day == day)
+            && !(self.is_unresolved && row.status.is_final())
     }
 
     /// Exports the matching differences as CSV, with empty `resolution` and `note` columns for staff to fill in.
     #[must_use]
     pub fn csv(&self, state: State) -> Download {
-        let mut ids = self.select(&state).iter().map(|row| row.id).collect::<Vec<_>>().into_iter();
+        let found = self.candidates(&state, None).filter(|row| self.matches(row));
+        let mut ids = found.map(|row| row.id).collect::<Vec<_>>().into_iter();
         let mut writer = CsvWriter::new(COLUMNS);
         let parts = std::iter::from_fn(move || {
             for row in ids.by_ref().take(CHUNK_ROWS).filter_map(|id| state.difference(id)) {

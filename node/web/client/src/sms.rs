@@ -14,7 +14,7 @@ pub struct SmsListResponse {
     pub totals: Option<SmsTotals>,
     /// A page of the SMS to the requested number, oldest first, without their content.
     pub sms: Vec<SmsDelivery>,
-    /// The `cursor` of the next page, which has older SMS; absent on the last page.
+    /// The `cursor` of the next page, which has older SMS; absent on the last page. A page that has a cursor may be short or empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
     /// Position in the province's log at which this was read.

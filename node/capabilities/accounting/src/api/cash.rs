@@ -114,7 +114,7 @@ impl CustodyEntry {
 struct CustodyEntryPage {
     /// Entries, in order of import.
     entries: Vec<CustodyEntry>,
-    /// Cursor of the next page; absent on the last one.
+    /// Cursor of the next page; absent on the last one. A page that has a cursor may be short or empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_cursor: Option<String>,
 }
@@ -135,11 +135,12 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let run = rows::optional(&query, "run_id", field::id::<RunId>)?;
     let is_applied = query.value::<values::CashStatus>("status")?.map(|status| status == values::CashStatus::Applied);
     let state = rows::newest(&api).await?;
-    let wanted = state.statement_entries().filter(|row| {
+    let is_wanted = |row: &&StatementEntry| {
         run.is_none_or(|run| row.run == run)
             && is_applied.is_none_or(|wanted| wanted == (state.unapplied(row.id) == Money::ZERO))
-    });
-    let (page, next_cursor) = cursor::page(&query, wanted, |row| row.id)?;
+    };
+    let (page, next_cursor) =
+        cursor::filtered_page(&query, |after| state.statement_entries_after(after), is_wanted, |row| row.id)?;
     let entries = page.into_iter().map(|row| CustodyEntry::of(&state, row)).collect();
     Ok(response::found(&CustodyEntryPage { entries, next_cursor }))
 }

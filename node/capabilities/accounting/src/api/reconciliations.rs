@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_client::{ImportedFileInfo, MatchProgress, RunResponse};
 use mpss_core::accounting::local_state::Phase;
 use mpss_core::request_error::RequestError;
@@ -35,7 +36,7 @@ const PAGE: (usize, usize) = (200, 1_000);
 struct RunPage {
     /// Runs, oldest first.
     runs: Vec<RunResponse>,
-    /// Value of `after` for the next page; null on the last page.
+    /// Value of `after` for the next page; null on the last page. A page that has one may be short or empty.
     next_after: Option<String>,
 }
 
@@ -120,14 +121,24 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 
     // Scan a copy, so that `apply` does not wait.
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
-    let mut found = state.runs().filter(|run| {
-        after < Some(run.id)
-            && day.is_none_or(|day| day == run.day)
+    let indexed: Option<Vec<&Run>> = match (&party, day) {
+        (Some(party), _) => Some(state.runs_of(party).collect()),
+        (None, day) => day.map(|day| state.runs_of_days(day..=day)),
+    };
+    let rows: Box<dyn Iterator<Item = &Run>> = if let Some(mut runs) = indexed {
+        runs.retain(|run| after < Some(run.id));
+        runs.sort_by_key(|run| run.id);
+        Box::new(runs.into_iter())
+    } else {
+        Box::new(state.runs_after(after))
+    };
+    let is_wanted = |run: &&Run| {
+        day.is_none_or(|day| day == run.day)
             && party.as_ref().is_none_or(|party| *party == run.counterparty)
             && status.is_none_or(|status| status == status_of(&api, &state, run))
-    });
-    let runs: Vec<_> = found.by_ref().take(limit).map(|run| describe_run(&api, &state, run)).collect();
-    let next_after = found.next().and(runs.last()).map(|run| run.run_id.to_string());
+    };
+    let (page, next_after) = cursor::scan_page(rows, limit, is_wanted, |run| run.id.to_string());
+    let runs = page.into_iter().map(|run| describe_run(&api, &state, run)).collect();
     Ok(response::found(&RunPage { runs, next_after }))
 }
 

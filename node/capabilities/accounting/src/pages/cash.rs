@@ -2,6 +2,7 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api::cursor::{self, SCAN_ROWS_MAX};
 use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::{Allocation, CashTarget, OpenItem, StatementEntry};
@@ -23,10 +24,13 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let mut page = console.nav_page(CASH);
     let wanted = request.query.get("q");
     page.form(Form::search(&request, CASH, console.t("摘要或参考号", "Text or reference")));
-    let mut entries: Vec<_> = state.statement_entries().filter(|row| row.amount != Money::ZERO).collect();
-    entries
-        .retain(|row| [&row.line.note, &row.line.our_id, &row.line.their_id].iter().any(|text| text.contains(wanted)));
-    entries.reverse();
+    let is_wanted = |row: &&StatementEntry| {
+        let texts = [&row.line.note, &row.line.our_id, &row.line.their_id];
+        row.amount != Money::ZERO && texts.iter().any(|text| text.contains(wanted))
+    };
+    let rows = state.statement_entries_before(request.query.get("cursor").parse().ok());
+    let (mut entries, next_cursor) = cursor::scan_page(rows, SCAN_ROWS_MAX, is_wanted, |row| row.id.to_string());
+    page.warn_if_partial(next_cursor.as_deref());
     entries.sort_by_cached_key(|row| state.unapplied(row.id) == Money::ZERO);
     let table = Table::new([
         console.t("记账日", "Booked on"),
@@ -52,7 +56,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         ]
     });
     table.total(total);
-    page.table_or(table, console.t("暂无银行流水。", "No statement entries."));
+    page.table_page(table, console.t("暂无银行流水。", "No statement entries."), next_cursor.as_deref());
     Ok(page.render(None))
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
+use mpss_api::cursor::{self, SCAN_ROWS_MAX};
 use mpss_client::{AdjustmentSummary, DifferenceFileResult};
 use mpss_core::accounting::differences::{Filter, resolutions_of};
 use mpss_domain::Money;
@@ -37,9 +38,12 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
         status: DifferenceStatus::from_name(query.get("status")),
         counterparty: query.get("counterparty").parse().ok(),
         day: query.get("day").parse().ok(),
+        is_unresolved: query.non_empty("status").is_none(),
     };
-    let mut found = filter.select(&console.state);
-    found.retain(|row| query.non_empty("status").is_some() || !row.status.is_final());
+    let rows = filter.candidates(&console.state, query.get("cursor").parse().ok());
+    let (found, next_cursor) =
+        cursor::scan_page(rows, SCAN_ROWS_MAX, |row| filter.matches(row), |row| row.id.to_string());
+    page.warn_if_partial(next_cursor.as_deref());
     let count = found.len();
     let sum = Cell::yuan(found.iter().map(|row| row.fen.abs()).sum::<Money>()).plain_text();
 
@@ -69,7 +73,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
         ));
     }
     if resolutions.is_empty() {
-        page.table_or(table, console.t("没有符合条件的差错。", "No matching differences."));
+        page.table_page(table, console.t("没有符合条件的差错。", "No matching differences."), next_cursor.as_deref());
     } else {
         let resolutions = [("", "")]
             .into_iter()
@@ -84,6 +88,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
             )
             .field(Field::text("note", console.t("说明", "Note")).value(submitted.get("note")).required());
         page.form(form.button(console.t("处理所选差错", "Resolve selected")));
+        page.next_page(next_cursor.as_deref());
     }
     page.quiet_button(console.t("调账记录", "Adjustments"), ADJUSTMENTS);
 
@@ -108,7 +113,10 @@ fn filter_form(console: &Console<'_>) -> Form {
     let lang = console.lang;
     let query = &console.request.query;
     let all = console.t("全部", "All");
-    let parties: BTreeSet<_> = console.state.differences_after(None).map(|row| &row.counterparty).collect();
+    let state = &console.state;
+    let rows = state.open_differences().take(SCAN_ROWS_MAX).chain(state.differences_after(None).take(SCAN_ROWS_MAX));
+    let selected = query.get("counterparty").parse().ok();
+    let parties: BTreeSet<_> = rows.map(|row| &row.counterparty).chain(selected.as_ref()).collect();
     let parties = parties.into_iter().map(|party| (party.to_string(), console.party(party)));
     let classes = Class::ALL.iter().filter(|class| !matches!(class, Class::Matched | Class::Waiting));
     let statuses = DifferenceStatus::ALL.iter().map(|status| (status.name(), status.label(lang)));

@@ -186,7 +186,7 @@ fn add_grid(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let first = BusinessDay(last.0.saturating_sub(GRID_DAYS - 1)).max(oldest);
     let shown: Vec<_> = (first.0..=last.0).rev().map(BusinessDay).collect();
 
-    let with_runs = state.runs().filter(|run| (first..=last).contains(&run.day)).map(|run| &run.counterparty);
+    let with_runs = state.runs_of_days(first..=last).into_iter().map(|run| &run.counterparty);
     // Merchants and agents are left out unless they have a run: most send no file.
     let active = state.parties().filter(|party| party.newest_day.0 >= first).map(|party| &party.counterparty);
     let channels = active.filter(|party| party.account().is_some() && party.class().is_none() && !party.is_corporate());

@@ -28,12 +28,12 @@ struct PayoutFileResponse {
 /// Returns the settlements that need a payout instruction, including returned payouts.
 pub(super) fn payable(state: &State) -> impl Iterator<Item = &Settlement> {
     let waits = |status| matches!(status, SettlementStatus::Approved | SettlementStatus::Returned);
-    state.settlements().filter(move |row| waits(row.status) && row.payout.is_positive())
+    state.open_settlements().filter(move |row| waits(row.status) && row.payout.is_positive())
 }
 
 /// Returns the number of payouts that the bank has not confirmed.
 pub(super) fn in_transit(state: &State) -> usize {
-    state.settlements().filter(|row| row.status == SettlementStatus::Instructed).count()
+    state.open_settlements().filter(|row| row.status == SettlementStatus::Instructed).count()
 }
 
 fn headings(console: &Console<'_>, third: &'static str) -> Table {

@@ -110,10 +110,9 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
     }
     page.table_or(table, console.t("暂无结算对象。", "No counterparties to settle with."));
 
-    let all: Vec<_> = state.settlements().collect();
     page.section(
         console.t("最近的结算单", "Recent settlements"),
-        statement::table(console, all.into_iter().rev().take(NEWEST)),
+        statement::table(console, state.newest_settlements().take(NEWEST)),
     );
     let files: Vec<_> = state.payout_files().collect();
     page.section(

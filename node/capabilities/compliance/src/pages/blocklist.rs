@@ -112,8 +112,8 @@ async fn list(request: PageRequest) -> PageResult {
         .field(filter("sp_id", lang.t("或商户编号", "Or merchant ID")));
     page.form(form.button(lang.t("筛选", "Filter")));
     if let Ok(found) = &found {
-        page.table_or(table(lang, &found.entries), lang.t("没有符合条件的条目。", "No matching entries."));
-        page.next_page(found.next_cursor.as_deref());
+        let placeholder = lang.t("没有符合条件的条目。", "No matching entries.");
+        page.table_page(table(lang, &found.entries), placeholder, found.next_cursor.as_deref());
     }
     Ok(page.render(found.as_ref().err()))
 }

@@ -40,7 +40,7 @@ async fn list(request: PageRequest) -> PageResult {
     let found = request.api().call(risk::risk_cases(&filters)).await;
 
     let mut page = PageBuilder::named(&request, RISK_CASES);
-    let total = found.as_ref().ok().and_then(|found| usize::try_from(found.total).ok());
+    let total = found.as_ref().ok().and_then(|found| usize::try_from(found.total?).ok());
     let tabs = VIEWS.options(lang).into_iter().map(|(name, label)| Tab {
         label,
         count: total.filter(|_| name == view),
@@ -56,8 +56,8 @@ async fn list(request: PageRequest) -> PageResult {
         .field(Field::text("sp", lang.t("商户编号", "Merchant ID")).value(query.get("sp")));
     page.form(form.button(lang.t("筛选", "Filter")));
     if let Ok(found) = &found {
-        page.table_or(table(&request, &found.cases), lang.t("没有符合条件的风险事件。", "No matching cases."));
-        page.next_page(found.next_cursor.as_deref());
+        let placeholder = lang.t("没有符合条件的风险事件。", "No matching cases.");
+        page.table_page(table(&request, &found.cases), placeholder, found.next_cursor.as_deref());
     }
     Ok(page.render(found.as_ref().err()))
 }

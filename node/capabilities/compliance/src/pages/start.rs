@@ -29,10 +29,12 @@ async fn show(request: PageRequest) -> PageResult {
 
     let mut page = PageBuilder::named(&request, COMPLIANCE);
     page.figures(vec![
-        (lang.t("待认定的风险事件", "Open cases"), Cell::count(open.total).link(RISK_CASES)),
+        (lang.t("待认定的风险事件", "Open cases"), Cell::count(open.total.unwrap_or_default()).link(RISK_CASES)),
         (
             lang.t("其中已超时", "Overdue"),
-            Cell::count(overdue.total).highlighted(overdue.total > 0).link(format!("{RISK_CASES}?view=overdue")),
+            Cell::count(overdue.total.unwrap_or_default())
+                .highlighted(!overdue.cases.is_empty())
+                .link(format!("{RISK_CASES}?view=overdue")),
         ),
         (lang.t("待您复核", "Yours to approve"), Cell::count(decidable).link(PENDING_APPROVALS)),
         (lang.t("策略版本", "Policy version"), Cell::count(version).link(POLICY_FILE)),

@@ -4,6 +4,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::submit::submit;
 use mpss_client::corporate::payers::{CollectionListResponse, CollectionResponse, ReleaseCollectionRequest};
 use mpss_domain::base::ids::IssuedId;
@@ -64,9 +65,10 @@ fn page(state: &ProvinceState, call: &ApiRequest, payer: Option<PayerId>) -> Han
     let start = (payer.unwrap_or(PayerId::from_bits(0)), Month::MIN);
     let first = query.get("cursor").map_or(Ok(start), key_after)?.max(start);
     let in_scope = state.collections_from(first).take_while(|row| payer.is_none_or(|payer| row.payer == payer));
-    let mut rows = in_scope.filter(|row| status.is_none_or(|status| status == status_of(state, row)));
-    let collections: Vec<_> = rows.by_ref().take(limit).filter_map(|row| render(state, row)).collect();
-    let next_cursor = rows.next().and(collections.last()).map(|last| format!("{}.{}", last.payer_id, last.cycle));
+    let is_wanted = |row: &&Collection| status.is_none_or(|status| status == status_of(state, row));
+    let (page, next_cursor) =
+        cursor::scan_page(in_scope, limit, is_wanted, |row| format!("{}.{}", row.payer, row.cycle));
+    let collections = page.into_iter().filter_map(|row| render(state, row)).collect();
     Ok(response::found(&CollectionListResponse { collections, next_cursor }))
 }
 

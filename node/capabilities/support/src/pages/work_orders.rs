@@ -112,8 +112,8 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
         Err(refused) => return Ok(page.render(Some(&refused))),
     };
     page.missing_provinces(&found.missing_provinces);
-    page.table_or(table(request, path, &found.work_orders), lang.t("暂无工单。", "No work orders."));
-    page.next_page(found.next_cursor.as_deref());
+    let table = table(request, path, &found.work_orders);
+    page.table_page(table, lang.t("暂无工单。", "No work orders."), found.next_cursor.as_deref());
     Ok(page.render(problem))
 }
 

@@ -93,9 +93,10 @@ pub struct RiskCaseResponse {
 pub struct RiskCaseListResponse {
     /// The cases.
     pub cases: Vec<RiskCaseResponse>,
-    /// The number of cases that match the filters, on all pages.
-    pub total: u64,
-    /// The cursor of the next page, if there is one.
+    /// The number of cases that match the filters, on all pages. Null if that takes reading more than 100 000
+    /// cases; open cases and those of one subject are always counted.
+    pub total: Option<u64>,
+    /// The cursor of the next page, if there is one. A page that has a cursor may be short or empty.
     pub next_cursor: Option<String>,
 }
 

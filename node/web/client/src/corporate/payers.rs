@@ -235,7 +235,7 @@ pub struct CollectionResponse {
 pub struct CollectionListResponse {
     /// The collections, by payer account and cycle.
     pub collections: Vec<CollectionResponse>,
-    /// Cursor of the next page; absent on the last one.
+    /// Cursor of the next page; absent on the last one. A page that has a cursor may be short or empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }

@@ -278,7 +278,7 @@ pub struct AttachmentInfo {
 pub struct WorkOrderListResponse {
     /// The work orders, without their entries.
     pub work_orders: Vec<WorkOrderResponse>,
-    /// The cursor of the next page; absent on the last.
+    /// The cursor of the next page; absent on the last. A page that has a cursor may be short or empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
     /// The provinces that were asked and did not respond.

@@ -266,8 +266,35 @@ impl<'a> PageBuilder<'a> {
     /// Adds the link to the next page of a list of the API, if there is one.
     pub fn next_page(&mut self, cursor: Option<&str>) {
         let request = self.request;
-        if let Some(link) = cursor.map(|cursor| request.link(&self.layout.here, &[("cursor", cursor)])) {
+        if let Some(link) = cursor.map(|cursor| request.link(&self.layout.here, &[("page", ""), ("cursor", cursor)])) {
             self.links(vec![Cell::text(request.t("下一页", "Next")).link(link)]);
+        }
+    }
+
+    /// Adds one page of a filtered list, and the link to the next one. Shows `placeholder` only if there are no rows on
+    /// any page.
+    pub fn table_page(&mut self, table: Table, placeholder: &str, next_cursor: Option<&str>) {
+        let request = self.request;
+        let placeholder = match (request.query.non_empty("cursor"), next_cursor) {
+            (_, Some(_)) => request.t(
+                "已查找的记录中没有符合条件的，请到下一页继续查找。",
+                "No match so far. The search continues on the next page.",
+            ),
+            (Some(_), None) => request.t("没有更多记录。", "There are no further records."),
+            (None, None) => placeholder,
+        };
+        self.table_or(table, placeholder);
+        self.next_page(next_cursor);
+    }
+
+    /// Warns if this page's list, with its sums, covers only the records between two cursors.
+    pub fn warn_if_partial(&mut self, next_cursor: Option<&str>) {
+        let request = self.request;
+        if request.query.non_empty("cursor").or(next_cursor).is_some() {
+            self.warning(request.t(
+                "记录较多，本列表及合计只包含其中一部分。",
+                "There are many records. This list and its totals cover only a part of them.",
+            ));
         }
     }
 

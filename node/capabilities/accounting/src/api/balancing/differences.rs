@@ -160,9 +160,9 @@ advice: (state.statement_entry(row.id).is_some() && row.fen.as_fen() != 0 && !ro
 struct DifferencePage<'a> {
     /// Differences, oldest first.
     differences: Vec<DifferenceResponse<'a>>,
-    /// Number of differences on all pages.
-    total: usize,
-    /// Cursor of the next page; absent on the last one.
+    /// Number of differences on all pages; null if that takes reading more than 100 000.
+    total: Option<usize>,
+    /// Cursor of the next page; absent on the last one. A page that has a cursor may be short or empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_cursor: Option<String>,
 }
@@ -192,19 +192,22 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         status: query.value::<values::DifferenceStatus>("status")?,
         counterparty: rows::optional(&query, "counterparty", field::id)?,
         day: rows::optional(&query, "day", rows::day)?,
+        is_unresolved: false,
     };
     let is_csv = query.value::<values::ResponseFormat>("format")?.map(|format| format == values::ResponseFormat::Csv);
     let state = rows::newest(&api).await?;
     if filter.run.is_some_and(|run| state.run(run).is_none()) {
         return Err(Problem::refused(Refusal::RunNotFound).with_field("run_id"));
     }
-    let all = filter.select(&state);
-    let (page, next_cursor) = cursor::page(&query, all.iter(), |row| row.id)?;
+    let is_wanted = |row: &&Difference| filter.matches(row);
+    let (page, next_cursor) =
+        cursor::filtered_page(&query, |after| filter.candidates(&state, after), is_wanted, |row| row.id)?;
     if is_csv.unwrap_or_else(|| download::accepts_only(&call, "text/csv")) {
         return download::csv("differences", filter.csv(state.clone())).await;
     }
     let differences = page.into_iter().map(|row| DifferenceResponse::of(&state, row)).collect();
-    Ok(response::found(&DifferencePage { differences, total: all.len(), next_cursor }))
+    let total = cursor::scan_count(filter.candidates(&state, None), is_wanted);
+    Ok(response::found(&DifferencePage { differences, total, next_cursor }))
 }
 
 /// Get a difference.

@@ -205,7 +205,7 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
 struct SettlementPage {
     /// Settlements, oldest first.
     settlements: Vec<SettlementResponse>,
-    /// Cursor of the next page; absent on the last one.
+    /// Cursor of the next page; absent on the last one. A page that has a cursor may be short or empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     next_cursor: Option<String>,
 }
@@ -228,12 +228,14 @@ struct ListParameters {
 async fn page(api: &ApiState, call: &ApiRequest, query: &Query, counterparty: Option<Counterparty>) -> HandlerResult {
     let status = rows::optional(query, "status", field::parse_as::<values::SettlementStatus>)?;
     let state = rows::newest(api).await?;
-    let all: Box<dyn Iterator<Item = &Settlement>> = match &counterparty {
-        Some(counterparty) => Box::new(state.settlements_of(counterparty)),
-        None => Box::new(state.settlements()),
+    let rows_after = |after: Option<SettlementId>| -> Box<dyn Iterator<Item = &Settlement>> {
+        match &counterparty {
+            Some(party) => Box::new(state.settlements_of(party).skip_while(move |row| Some(row.id) <= after)),
+            None => Box::new(state.settlements_after(after)),
+        }
     };
-    let wanted = all.filter(|row| status.is_none_or(|status| row.status == status));
-    let (page, next_cursor) = cursor::page(query, wanted, |row| row.id)?;
+    let is_wanted = |row: &&Settlement| status.is_none_or(|status| row.status == status);
+    let (page, next_cursor) = cursor::filtered_page(query, rows_after, is_wanted, |row| row.id)?;
     let settlements = page.into_iter().map(|row| SettlementResponse::of(call, &state, row)).collect();
     Ok(response::found(&SettlementPage { settlements, next_cursor }))
 }

@@ -5,6 +5,7 @@ use mpss_api::access::masking::mask_text;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::submit::submit;
 use mpss_client::compliance::blocklist::{
     AddBlocklistEntryRequest, BlocklistDecisionResponse, BlocklistEntryResponse, BlocklistResponse,
@@ -134,6 +135,7 @@ fn describe(state: &ProvinceState, reader: &Principal, entry: &BlocklistEntry, n
 /// List blocklist entries (黑名单).
 ///
 /// A filter by number also finds the entries of its person and its card. Users do not get the entries about themselves.
+/// A page that has a cursor may be short or empty.
 #[utoipa::path(
     get, path = "/v1/blocklist", tag = "compliance", operation_id = "list_blocklist_entries",
     params(
@@ -158,18 +160,19 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let reader = reader_of(&call)?;
     let state = view(&api).await?;
     let now = state.now().max(api.wall_time());
-    let is_listed = |entry: &&BlocklistEntry| {
-        entry.number >= from
-            && status.is_none_or(|status| entry.status(now) == status)
-            && state.may_see_blocklist_entry(reader, entry)
+    let rows: Box<dyn Iterator<Item = &BlocklistEntry>> = match target {
+        Some(target) => Box::new(state.blocklist_of(target).into_iter().filter(|entry| entry.number >= from)),
+        None => Box::new(state.blocklist_from(from)),
     };
-    let rows: Vec<&BlocklistEntry> = match target {
-        Some(target) => state.blocklist_of(target).into_iter().filter(is_listed).collect(),
-        None => state.blocklist_from(from).filter(is_listed).take(limit + 1).collect(),
-    };
+    let (page, next_cursor) = cursor::scan_page(
+        rows.filter(|entry| state.may_see_blocklist_entry(reader, entry)),
+        limit,
+        |entry| status.is_none_or(|status| entry.status(now) == status),
+        |entry| (entry.number + 1).to_string(),
+    );
     Ok(response::found(&BlocklistResponse {
-        entries: rows.iter().take(limit).map(|entry| describe(&state, reader, entry, now)).collect(),
-        next_cursor: rows.get(limit).map(|entry| entry.number.to_string()),
+        entries: page.into_iter().map(|entry| describe(&state, reader, entry, now)).collect(),
+        next_cursor,
     }))
 }
 

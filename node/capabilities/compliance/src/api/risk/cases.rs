@@ -5,6 +5,7 @@ use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_client::compliance::risk::{
     RiskCaseListResponse, RiskCaseResponse, RiskEvidence, RiskRuleInfo, RiskRuleListResponse,
 };
@@ -94,7 +95,7 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let pattern = query.value::<values::RiskPattern>("pattern")?;
     let msisdn = query.get("msisdn").map(|text| field::msisdn("msisdn", text)).transpose()?;
     let sp = query.get("sp").map(|text| field::id::<SpId>("sp", text)).transpose()?;
-    let cursor = query.get("cursor").map(|text| field::id::<WorkOrderId>("cursor", text)).transpose()?;
+    let after = query.get("cursor").map(|text| field::id::<WorkOrderId>("cursor", text)).transpose()?;
     let (wants_overdue, limit) = (query.flag("overdue")?, query.limit("limit", 50, 200)?);
     let (reader, state) = (reader(&call)?, view(&api).await?);
     let now = api.wall_time().max(state.now());
@@ -105,16 +106,31 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             && of_number.is_none_or(|subjects| subjects.contains(&case.subject))
             && sp.is_none_or(|sp| case.subject == RiskSubject::Sp(sp))
             && (!wants_overdue || is_overdue(&state, case, now))
-            && state.may_see_risk_subject(reader, case.subject)
     };
-    let mut rows: Vec<&RiskCase> = state.risk_cases().filter(matches).collect();
-    let (total, is_oldest_first) = (rows.len() as u64, status == Some(CaseStatus::Open) || wants_overdue);
-    if !is_oldest_first {
-        rows.reverse();
-    }
-    rows.retain(|case| cursor.is_none_or(|cursor| if is_oldest_first { case.id > cursor } else { case.id < cursor }));
-    let cases: Vec<_> = rows.iter().take(limit).map(|case| document(&state, case, now)).collect();
-    let next_cursor = cases.last().filter(|_| rows.len() > limit).map(|case| case.case_id.to_string());
+    let is_visible = |case: &&RiskCase| state.may_see_risk_subject(reader, case.subject);
+    let id_of = |case: &&RiskCase| case.id.to_string();
+    let is_oldest_first = status == Some(CaseStatus::Open) || wants_overdue;
+    let indexed: Option<Vec<&RiskCase>> = match of_number.or(sp.map(|sp| [RiskSubject::Sp(sp); 2])) {
+        Some(subjects) => Some(subjects.into_iter().flat_map(|subject| state.risk_cases_of(subject)).collect()),
+        None => is_oldest_first.then(|| state.open_risk_cases().collect()),
+    };
+    let total;
+    let (page, next_cursor) = if let Some(mut rows) = indexed {
+        rows.retain(|case| is_visible(case) && matches(case));
+        rows.sort_by_key(|case| case.id);
+        rows.dedup_by_key(|case| case.id);
+        total = Some(rows.len());
+        if !is_oldest_first {
+            rows.reverse();
+        }
+        rows.retain(|case| after.is_none_or(|after| if is_oldest_first { case.id > after } else { case.id < after }));
+        cursor::take_page(rows.into_iter(), limit, id_of)
+    } else {
+        total = cursor::scan_count(state.risk_cases().filter(is_visible), matches);
+        cursor::scan_page(state.risk_cases_before(after).filter(is_visible), limit, matches, id_of)
+    };
+    let cases = page.into_iter().map(|case| document(&state, case, now)).collect();
+    let total = total.map(|count| count as u64);
     Ok(response::found(&RiskCaseListResponse { cases, total, next_cursor }))
 }
 

@@ -58,8 +58,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     );
     let back = link(status);
     let table = Table::new(headings).with_rows(found.collections.iter().map(|row| cells(&page, row, &back)));
-    page.table_or(table, lang.t("没有此类托收记录。", "No such collections."));
-    page.next_page(found.next_cursor.as_deref());
+    page.table_page(table, lang.t("没有此类托收记录。", "No such collections."), found.next_cursor.as_deref());
     Ok(page.render(None))
 }
 

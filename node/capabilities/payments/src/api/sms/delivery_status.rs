@@ -1,7 +1,5 @@
 //! Delivery status of SMS to subscribers (source §5.4: every account change is notified).
 
-use std::collections::BTreeMap;
-
 use axum::extract::State;
 use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
@@ -62,9 +60,20 @@ fn waiting_delivery(state: &ProvinceState, id: EffectId, msisdn: Msisdn, at: Log
     }
 }
 
+/// Returns the status of `id` if it is an SMS to `msisdn` that was queued at `since` or later.
+fn delivery_to(state: &ProvinceState, msisdn: Msisdn, since: LogTime, id: EffectId) -> Option<SmsDelivery> {
+    if let Some(text) = state.sms_record(id) {
+        return (text.to == msisdn && text.at >= since).then(|| delivery(state, text));
+    }
+    let row = state.effect(id)?;
+    let is_own = matches!(row.effect, Effect::Sms { to, .. } if to == msisdn) && row.at >= since;
+    is_own.then(|| waiting_delivery(state, id, msisdn, row.at))
+}
+
 /// Get the delivery status of SMS.
 ///
-/// Returns totals by status, and the newest SMS to one number. Each further page has older ones.
+/// Returns totals by status, and the newest SMS to one number. Each further page has older ones. While many
+/// messages are queued, a page that has a cursor may be short or empty.
 #[utoipa::path(
     get, path = "/v1/sms", tag = "operation", operation_id = "list_sms",
     params(
@@ -105,28 +114,16 @@ fn sms_list(
     before: Option<EffectId>,
     limit: usize,
 ) -> SmsListResponse {
-    let mut waiting = 0;
-    let mut messages: BTreeMap<EffectId, SmsDelivery> = BTreeMap::new();
-    if let Some(msisdn) = msisdn {
-        let records = state.sms_records_of(msisdn).filter(|text| text.at >= since);
-        messages.extend(records.map(|text| (text.id, delivery(state, text))));
-    }
-    for row in state.effects_from(EffectId(0)) {
-        let Effect::Sms { to, .. } = row.effect else { continue };
-        if state.sms_record(row.id).is_some() {
-            continue;
-        }
-        waiting += 1;
-        if msisdn == Some(to) && row.at >= since {
-            messages.insert(row.id, waiting_delivery(state, row.id, to, row.at));
-        }
-    }
-    let older = messages.into_iter().rev().filter(|(id, _)| before.is_none_or(|before| *id < before));
-    let (page, next_cursor) = cursor::take_page(older, limit, |(id, _)| id.0.to_string());
+    let candidates = msisdn.into_iter().flat_map(|msisdn| {
+        let ids = state.sms_candidates(msisdn, before.unwrap_or(EffectId(u64::MAX)));
+        ids.map(move |id| (id, delivery_to(state, msisdn, since, id)))
+    });
+    let (page, next_cursor) =
+        cursor::scan_page(candidates, limit, |(_, sms)| sms.is_some(), |(id, _)| id.0.to_string());
     let totals = state.sms_totals();
     SmsListResponse {
         totals: Some(SmsTotals {
-            waiting,
+            waiting: state.waiting_sms(),
             sending: totals.of(SmsStatus::Sending),
             sent: totals.of(SmsStatus::Sent),
             delivered: totals.of(SmsStatus::Delivered),
@@ -135,7 +132,7 @@ fn sms_list(
             unknown: totals.of(SmsStatus::Unknown),
             unmatched_receipts: totals.unmatched,
         }),
-        sms: page.into_iter().rev().map(|(_, sms)| sms).collect(),
+        sms: page.into_iter().rev().filter_map(|(_, sms)| sms).collect(),
         next_cursor,
         log_index: state.index(),
     }

@@ -137,7 +137,8 @@ pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> Han
         let rows = rows.filter(|row| is_in_view(row) && reader.may_read(state, row));
         rows.take(limit + 1).map(|row| (!row.id.bits(), None, render::summary(state, row, reader))).collect()
     };
-    let mut rows = api.context.replica.read_linearizable(local).await.map_err(RequestError::from)?;
+    // Scan a copy, so that `apply` does not wait.
+    let mut rows = local(&api.context.replica.read_linearizable(State::clone).await.map_err(RequestError::from)?);
     let (mut has_more, mut missing_provinces) = (false, Vec::new());
     if is_everywhere {
         let filters = ["view", "cursor", "limit"].into_iter().filter_map(|name| Some((name, query.get(name)?)));

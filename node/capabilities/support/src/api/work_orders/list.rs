@@ -5,8 +5,9 @@ use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::cursor;
 use mpss_api::merged_page::merged_page;
-use mpss_client::support::work_orders::{WorkOrderListResponse, WorkOrderResponse};
+use mpss_client::support::work_orders::WorkOrderListResponse;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::{Principal, Role};
 use mpss_domain::support::work_orders::{Customer, Participant, Queue, WorkOrder, WorkOrderKind, WorkOrderStatus};
@@ -61,7 +62,6 @@ impl Filter {
             && self.status.is_none_or(|status| row.status == status)
             && self.order.is_none_or(|order| row.order == Some(order))
             && self.sp.is_none_or(|sp| row.sp == Some(sp))
-            && self.is_after_cursor(row.id)
     }
 
     fn is_in_view(&self, state: &ProvinceState, row: &WorkOrder, user: &Principal, now: LogTime) -> bool {
@@ -85,13 +85,21 @@ impl Filter {
         is_in_view && state.may_delegate_see(user, row.msisdn)
     }
 
-    /// Returns this province's work orders in the order of the page, with one beyond the limit if there are more.
-    fn select<'a>(
-        &self,
-        state: &'a ProvinceState,
-        reader: &Participant,
-        now: LogTime,
-    ) -> Vec<(u64, WorkOrderResponse)> {
+    fn is_wanted(&self, state: &ProvinceState, row: &WorkOrder, reader: &Participant, now: LogTime) -> bool {
+        self.matches(row)
+            && match reader {
+                Participant::Staff(user) => {
+                    self.kind.is_none_or(|kind| row.kind == kind) && self.is_in_view(state, row, user, now)
+                }
+                // A merchant is not shown every kind.
+                Participant::Customer(_) => self.kind.is_none_or(|kind| {
+                    documents::summary(state, row, reader, now).is_some_and(|shown| shown.kind == kind.into())
+                }),
+            }
+    }
+
+    /// Returns this province's work orders after the cursor that `reader` may see, in the order of the page.
+    fn candidates<'a>(&self, state: &'a ProvinceState, reader: &Participant) -> impl Iterator<Item = &'a WorkOrder> {
         // A customer's own work orders take the place of the number, so that an SP cannot search by its buyers' numbers.
         let linked = reader.customer().or(self.msisdn.map(Customer::Subscriber)).or(self.sp.map(Customer::Merchant));
         let is_open = self.view != values::WorkOrderView::All || self.status.is_some_and(WorkOrderStatus::is_open);
@@ -105,15 +113,7 @@ impl Filter {
             // The closed ones accumulate for years, so they are read only until the page is full.
             None => Box::new(state.work_orders_before(self.cursor)),
         };
-        let rows = rows.filter(|row| match reader {
-            Participant::Staff(user) => self.matches(row) && self.is_in_view(state, row, user, now),
-            Participant::Customer(_) => self.matches(row),
-        });
-        let shown = rows.filter_map(|row| {
-            let document = documents::summary(state, row, reader, now)?;
-            self.kind.is_none_or(|kind| document.kind == kind.into()).then(|| (self.position(row.id), document))
-        });
-        shown.take(self.limit + 1).collect()
+        rows.filter(move |row| self.is_after_cursor(row.id) && state.work_order_audience(row, reader).is_some())
     }
 }
 
@@ -156,14 +156,27 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
     {
         return api.forward(call, home).await;
     }
-    let mut rows: Vec<_> = {
-        let state = view(api).await?;
-        let own = filter.select(&state, &reader, api.wall_time().max(state.now()));
-        own.into_iter().map(|(position, row)| (position, None, row)).collect()
-    };
-    let (mut missing_provinces, mut has_more) = (Vec::new(), false);
     // A subscriber's work orders are all at home, so only the platform has any elsewhere.
-    if is_everywhere && api.here().is_national() && call.may_delegate() {
+    let asks_provinces = is_everywhere && api.here().is_national() && call.may_delegate();
+    let (mut rows, next_cursor) = {
+        let state = view(api).await?;
+        let now = api.wall_time().max(state.now());
+        let rows = filter.candidates(&state, &reader);
+        let is_wanted = |row: &&WorkOrder| filter.is_wanted(&state, row, &reader, now);
+        let id_of = |row: &&WorkOrder| row.id.to_string();
+        // The pages of several provinces can be merged only if each is full or the last.
+        let (page, next_cursor) = if asks_provinces || call.is_forwarded() {
+            cursor::take_page(rows.filter(is_wanted), filter.limit, id_of)
+        } else {
+            cursor::scan_page(rows, filter.limit, is_wanted, id_of)
+        };
+        let describe =
+            |row: &WorkOrder| Some((filter.position(row.id), None, documents::summary(&state, row, &reader, now)?));
+        (page.into_iter().filter_map(describe).collect::<Vec<_>>(), next_cursor)
+    };
+    let mut missing_provinces = Vec::new();
+    let mut has_more = next_cursor.is_some();
+    if asks_provinces {
         let provinces = api.other_provinces();
         for (province, reply) in api.ask_provinces::<WorkOrderListResponse>(call, &provinces, call.target()).await {
             let Ok(reply) = reply else {
@@ -181,6 +194,7 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
     }
     has_more |= rows.len() > filter.limit;
     let work_orders = merged_page(rows, filter.limit);
-    let next_cursor = work_orders.last().filter(|_| has_more).map(|row| row.work_order_id.to_string());
+    let last = work_orders.last().filter(|_| has_more).map(|row| row.work_order_id.to_string());
+    let next_cursor = if asks_provinces { last } else { next_cursor };
     Ok(response::found(&WorkOrderListResponse { work_orders, next_cursor, missing_provinces }))
 }
