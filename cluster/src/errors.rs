@@ -42,8 +42,8 @@ pub enum ProposeError {
 /// An error from a consistent read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// No leader confirmed the read.
-    #[error("the province has no leader to confirm the read")]
+    /// No leader confirmed the read, or this replica did not get the entries or journal records in time.
+    #[error("the read timed out: the province has no leader, or this replica is catching up")]
     Unavailable,
     /// The read needs a lost journal record.
     #[error("the read needs a journal record that is lost on every replica")]

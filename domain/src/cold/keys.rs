@@ -209,7 +209,7 @@ pub(super) fn is_pruned(state: &State, key: u64) -> bool {
 /// Returns `true` if the journal may hold rows of `key` that are not in memory.
 pub(crate) fn is_cold(state: &State, key: u64) -> bool {
     let cold = &state.cold;
-    key <= cold.transactions.last_key
+    cold.transactions.covers(key)
         && !is_pruned(state, key)
         && cold.resident.get(&key).is_none()
         && cold.recalled.get(&key).is_none()
@@ -219,4 +219,24 @@ pub(crate) fn is_cold(state: &State, key: u64) -> bool {
 /// change.
 pub(crate) fn is_past_retention(state: &State, id: OrderId) -> bool {
     state.cold.policy.is_some() && id.province() == Some(state.province) && state.is_too_old(id.issued_at())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cold::ColdRef;
+
+    #[test]
+    fn lowest_id_is_not_cold_before_the_first_eviction() {
+        let mut state = State::new(ProvinceId::NATIONAL);
+        state.cold.policy = Some(ColdPolicy { after_ms: 1_000, rows_max: 1_000 });
+        state.now = time_of(0).plus_ms(60_000);
+        let lowest: [ColdRef; 4] = [
+            AwardId::from_bits(0).into(),
+            TransferId::from_bits(0).into(),
+            TopUpId::from_bits(0).into(),
+            PaymentId::from_bits(1).into(),
+        ];
+        assert_eq!(lowest.map(|name| state.may_be_cold(name)), [false; 4]);
+    }
 }

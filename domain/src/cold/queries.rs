@@ -21,7 +21,7 @@ impl State {
     /// Returns the log time after which all orders are in memory, or `None` if no block has been evicted.
     #[must_use]
     pub fn cold_until(&self) -> Option<LogTime> {
-        (self.cold.transactions.last_key > 0).then(|| time_of(self.cold.transactions.last_key))
+        (!self.cold.transactions.is_empty()).then(|| time_of(self.cold.transactions.last_key))
     }
 
     /// Returns the sizes, in rows, of the indexes that stay in memory for evicted rows.

@@ -118,7 +118,7 @@ impl State {
     /// Returns `true` if `command` refers to an evicted row.
     #[must_use]
     pub fn refers_to_cold_rows(&self, command: &Command) -> bool {
-        self.cold.transactions.last_key > 0 && !missing_for_operation(self, command).is_empty()
+        !self.cold.transactions.is_empty() && !missing_for_operation(self, command).is_empty()
     }
 
     /// Returns `true` if `outcome` refers to rows that are evicted, or old enough to be evicted before they are read.

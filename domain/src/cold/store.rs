@@ -151,6 +151,16 @@ pub(super) struct ColdStore {
 }
 
 impl ColdStore {
+    /// Returns `true` if a block covers `key`.
+    pub(super) const fn covers(&self, key: u64) -> bool {
+        !self.is_empty() && key <= self.last_key
+    }
+
+    /// Returns `true` if no block was written yet.
+    pub(super) const fn is_empty(&self) -> bool {
+        self.last_key == 0
+    }
+
     pub(super) fn pages(&self) -> usize {
         self.pages.len()
     }
