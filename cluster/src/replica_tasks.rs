@@ -43,6 +43,7 @@ use crate::options::ReplicaOptions;
 use crate::peer_monitor::PeerMonitor;
 use crate::proposer::{Proposer, Queue};
 use crate::raft_runtime::{NodeScope, Thread};
+use crate::replica::conditions::Conditions;
 use crate::replica::read_rounds::ReadRounds;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::scrub::Scrub;
@@ -75,6 +76,7 @@ pub(crate) struct ReplicaTasks {
     /// Monotonic time until which the last result of [`crate::Replica::is_quorum_confirmed`] is valid, and that result.
     pub(crate) quorum_check: tokio::sync::Mutex<(Duration, bool)>,
     pub(crate) read_rounds: ReadRounds,
+    pub(crate) conditions: Conditions,
     pub(crate) backup_progress: Arc<Mutex<BackupProgress>>,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
     pub(crate) journal_store: JournalStore,
@@ -263,6 +265,7 @@ impl ReplicaTasks {
             sync_times,
             quorum_check: tokio::sync::Mutex::default(),
             read_rounds: ReadRounds::default(),
+            conditions: Conditions::default(),
             backup_progress: Arc::default(),
             status,
             journal_store,
@@ -304,6 +307,10 @@ impl ReplicaTasks {
             permits: Arc::new(Semaphore::new(self.options.entries_in_flight_max.max(1))),
         };
         self.scope.spawn_essential("proposer", Thread::Shared, proposer.run());
+        let inputs = (self.conditions.clone(), self.shared.clone(), self.status.clone());
+        self.scope.spawn_restarting("conditions", Thread::Shared, inputs, |(conditions, shared, status)| {
+            conditions.run(shared, status)
+        });
         let clock_poller = ClockPoller { replica: replica.clone(), rpc_timeout: self.options.election_max };
         self.scope.spawn_restarting("clocks", Thread::Shared, clock_poller, ClockPoller::run);
         let inputs = (self.disk_guard.clone(), env.clock.clone());

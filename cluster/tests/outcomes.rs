@@ -168,3 +168,20 @@ async fn digest_mismatch_stops_replica() {
     let refused = last.propose(admit("after")).await;
     assert!(refused.is_err(), "{refused:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn waits_end_with_their_own_condition_or_their_timeout() {
+    let group = MemoryGroup::start_tuned(3, short).await;
+    let replica = group.replica(group.leader().await);
+    // More waits than are tested under one lock, and every second one is never met.
+    let wait = |number: usize| {
+        let needed = if number.is_multiple_of(2) { 2 } else { 3 };
+        replica.wait_for(Duration::from_secs(30), move |state| (state.sps().count() >= needed).then_some(number))
+    };
+    let admissions = async {
+        propose(replica, admit("first")).await;
+        propose(replica, admit("second")).await;
+    };
+    let (results, ()) = tokio::join!(biased; futures::future::join_all((0..200).map(wait)), admissions);
+    assert_eq!(results, Vec::from_iter((0..200_usize).map(|number| number.is_multiple_of(2).then_some(number))));
+}

@@ -29,6 +29,7 @@ use crate::snapshot::transfers::SnapshotProgress;
 use crate::versions::Versions;
 
 mod cold;
+pub(crate) mod conditions;
 mod contact;
 mod membership;
 pub(crate) mod read_rounds;

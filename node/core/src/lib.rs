@@ -46,7 +46,6 @@ pub mod streams;
 pub mod supervision;
 pub mod topology;
 pub mod traces;
-pub mod wait_for_state;
 
 #[cfg(test)]
 extern crate self as mpss_core;

@@ -6,7 +6,6 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::context::Context;
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{ChargeRequest, Serving};
-use mpss_core::wait_for_state::wait_for_state;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{Order, OrderId, Refusal, Reply, State};
 use mpss_runtime::BoxFuture;
@@ -55,7 +54,7 @@ impl Purchases for ServingPurchases {
 
     fn decided(&self, order: OrderId, timeout: Duration) -> BoxFuture<'_, PurchaseStatus> {
         let find = move |state: &State| state.order(order).and_then(status_of);
-        Box::pin(async move { wait_for_state(&self.context, timeout, find).await.unwrap_or(PurchaseStatus::Open) })
+        Box::pin(async move { self.context.replica.wait_for(timeout, find).await.unwrap_or(PurchaseStatus::Open) })
     }
 
     fn capture(

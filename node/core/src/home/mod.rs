@@ -24,7 +24,6 @@ use mpss_secrets::password::PaymentPassword;
 use crate::caller::CallerRequest;
 use crate::context::Context;
 use crate::request_error::{RequestError, accepted};
-use crate::wait_for_state::wait_for_state;
 
 pub mod authorization;
 mod bank_balance;
@@ -526,11 +525,11 @@ impl Home {
     /// # Errors
     /// [`RequestError::Refused`] if the payment was declined or reversed.
     async fn await_rail(&self, payment: PaymentId, account: AccountId, reply: Reply) -> Result<Reply, RequestError> {
-        let decided = |state: &State| {
+        let decided = move |state: &State| {
             let payment = state.payment(payment)?;
             (payment.status != PaymentStatus::Pending).then_some((payment.status, payment.index))
         };
-        let Some((status, index)) = wait_for_state(&self.context, RAIL_TIMEOUT, decided).await else {
+        let Some((status, index)) = self.context.replica.wait_for(RAIL_TIMEOUT, decided).await else {
             return Ok(reply);
         };
         match status {

@@ -18,7 +18,6 @@ use mpss_routing::wire::RemotePaymentStatus;
 use super::{Location, OrderKind, PlaceOrder, Serving};
 use crate::caller::CallerRequest;
 use crate::request_error::RequestError;
-use crate::wait_for_state::wait_for_state;
 
 /// An SP's request to charge a subscriber.
 #[derive(Debug, Clone)]
@@ -62,12 +61,12 @@ impl Serving {
     /// Waits until the subscriber has replied and the payment is decided, and returns the order's status. Returns
     /// `None` after `timeout`.
     pub async fn until_decided(&self, order: OrderId, timeout: Duration) -> Option<OrderStatus> {
-        let decided = |state: &State| {
+        let decided = move |state: &State| {
             let status = state.order(order)?.status;
             let open = matches!(status, OrderStatus::Created | OrderStatus::AwaitingConfirmation | OrderStatus::Paying);
             (!open).then_some(status)
         };
-        wait_for_state(&self.context, timeout, decided).await
+        self.context.replica.wait_for(timeout, decided).await
     }
 
     /// Charges `quantity` units of a reservation and releases the rest.

@@ -34,7 +34,6 @@ use super::{RAIL_WAIT, Serving, password_encryption};
 use crate::context::Context;
 use crate::request_error::RequestError;
 use crate::traces;
-use crate::wait_for_state::wait_for_state;
 
 /// Maximum attempts to record the home province's response. After that the effect worker queries the outcome.
 const RECORD_ATTEMPTS_MAX: u32 = 4;
@@ -87,7 +86,7 @@ impl Serving {
         presence: Presence,
         slot: Option<PaymentSlot>,
     ) -> Result<Reply, RequestError> {
-        let find = |state: &State| state.order(order).and_then(|order| progress(state, order));
+        let find = move |state: &State| state.order(order).and_then(|order| progress(state, order));
         // If this replica is too far behind to see the order, the effect worker resolves it.
         let found = self.context.replica.read_at_with_cold(placed.index, order, find).await.ok().flatten();
         let decided = match found {
@@ -140,8 +139,8 @@ impl Serving {
     /// [`RequestError::Refused`] if the payment was declined.
     pub(super) async fn paid_here(&self, placed: Reply) -> Result<Reply, RequestError> {
         let Outcome::Order(order) = placed.outcome else { return Ok(placed) };
-        let find = |state: &State| state.order(order).and_then(decided);
-        match wait_for_state(&self.context, RAIL_WAIT, find).await {
+        let find = move |state: &State| state.order(order).and_then(decided);
+        match self.context.replica.wait_for(RAIL_WAIT, find).await {
             Some((_, Some(refusal))) => {
                 Err(RequestError::Refused { refusal, order: Some(order), replayed: placed.replayed })
             }
@@ -202,7 +201,7 @@ async fn pay_and_record(
         traces::end_commit(span, &result);
         match result {
             Ok(reply) => {
-                let find = |state: &State| state.order(order).and_then(decided);
+                let find = move |state: &State| state.order(order).and_then(decided);
                 return context.replica.read_at_with_cold(reply.index, order, find).await.ok().flatten();
             }
             Err(error) => tracing::warn!(%error, "cannot record the payment's response yet"),

@@ -6,16 +6,15 @@ use mpss_domain::{OrderId, RefundId, Reply, State};
 
 use super::{SETTLING_WAIT, Serving};
 use crate::request_error::RequestError;
-use crate::wait_for_state::wait_for_state;
 
 impl Serving {
     /// Returns `reply` with the log index that completed the reversal, or unchanged on timeout.
     pub(super) async fn settled_reversal(&self, order: OrderId, reply: Reply) -> Reply {
-        let ended = |state: &State| {
+        let ended = move |state: &State| {
             let mut timeline = state.order(order)?.timeline.iter();
             timeline.find(|entry| entry.event == OrderEvent::Reversed).map(|entry| entry.index)
         };
-        match wait_for_state(&self.context, SETTLING_WAIT, ended).await {
+        match self.context.replica.wait_for(SETTLING_WAIT, ended).await {
             Some(index) => Reply { index: index.max(reply.index), ..reply },
             None => reply,
         }
@@ -31,14 +30,14 @@ impl Serving {
         refund: RefundId,
         reply: Reply,
     ) -> Result<Reply, RequestError> {
-        let ended = |state: &State| {
+        let ended = move |state: &State| {
             state.order(order)?.timeline.iter().find_map(|entry| match entry.event {
                 OrderEvent::Refunded(id, _) | OrderEvent::RefundHeld(id) if id == refund => Some(Ok(entry.index)),
                 OrderEvent::RefundDeclined(id, refusal) if id == refund => Some(Err(refusal)),
                 _ => None,
             })
         };
-        match wait_for_state(&self.context, SETTLING_WAIT, ended).await {
+        match self.context.replica.wait_for(SETTLING_WAIT, ended).await {
             Some(Ok(index)) => Ok(Reply { index: index.max(reply.index), ..reply }),
             Some(Err(refusal)) => Err(RequestError::Refused { refusal, order: Some(order), replayed: reply.replayed }),
             None => Ok(reply),

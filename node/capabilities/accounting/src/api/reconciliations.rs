@@ -8,7 +8,6 @@ use mpss_api::cursor;
 use mpss_client::{ImportedFileInfo, MatchProgress, RunResponse};
 use mpss_core::accounting::local_state::Phase;
 use mpss_core::request_error::RequestError;
-use mpss_core::wait_for_state::wait_for_state;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::reconciliation::{ImportedFile, Run, RunStatus};
 use mpss_domain::base::ids::RunId;
@@ -160,7 +159,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let wait = call.begin_wait(&api);
     if let Some((wait, _)) = wait {
         // A file changes the results of the adjacent days, which are matched again after it.
-        wait_for_state(context, wait, |state| state.runs_of(&party).all(|run| !state.is_to_match(run)).then_some(()))
+        context
+            .replica
+            .wait_for(wait, move |state| state.runs_of(&party).all(|run| !state.is_to_match(run)).then_some(()))
             .await;
     }
     let state = context.replica.read(ProvinceState::clone);

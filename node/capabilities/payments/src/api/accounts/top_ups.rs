@@ -277,7 +277,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     call.query(&[])?;
     let id: TopUpId = call.id()?;
     let (wait, _slots) = call.begin_wait(&api).unzip();
-    let read = |state: &ProvinceState| TopUpSnapshot::find(state, id);
+    let read = move |state: &ProvinceState| TopUpSnapshot::find(state, id);
     let is_final = |found: &TopUpSnapshot| found.final_at.is_some();
     let found = now_or_final(&api, id, wait.unwrap_or_default(), read, is_final).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::TopUpNotFound).for_path_resource())?;

@@ -405,7 +405,7 @@ pub(super) async fn order_changed(api: &ApiParts, reply: &Reply, id: OrderId) ->
 
 /// Returns the order once it is final, or as it is after `wait`.
 async fn order_now(api: &ApiParts, id: OrderId, wait: Duration) -> Result<(OrderSnapshot, u64), Problem> {
-    let read = |state: &mpss_domain::State| OrderSnapshot::find(state, id);
+    let read = move |state: &mpss_domain::State| OrderSnapshot::find(state, id);
     let found = now_or_final(api, id, wait, read, OrderSnapshot::is_final).await?;
     found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())
 }
@@ -415,32 +415,19 @@ pub(super) async fn now_or_final<F: Clone + Send>(
     api: &ApiParts,
     id: impl Into<ColdRef>,
     wait: Duration,
-    read: impl Fn(&mpss_domain::State) -> Option<F> + Send + Sync,
-    is_final: impl Fn(&F) -> bool,
+    read: impl Fn(&mpss_domain::State) -> Option<F> + Copy + Send + Sync + 'static,
+    is_final: impl Fn(&F) -> bool + Send + 'static,
 ) -> Result<Option<(F, u64)>, Problem> {
     let replica = &api.context.replica;
-    let read = |state: &mpss_domain::State| read(state).map(|found| (found, state.index()));
+    let read = move |state: &mpss_domain::State| read(state).map(|found| (found, state.index()));
     let found = replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
-    let Some((mut found, mut index)) = found else { return Ok(None) };
+    let Some((found, index)) = found else { return Ok(None) };
     if wait.is_zero() || is_final(&found) {
         return Ok(Some((found, index)));
     }
-    let mut changes = replica.watch();
-    let mut timeout = api.context.env.clock.sleep(wait);
-    loop {
-        changes.borrow_and_update();
-        match replica.read(read) {
-            // The record was evicted or pruned.
-            None => return Ok(Some((found, index))),
-            Some(newer) => (found, index) = newer,
-        }
-        if is_final(&found) {
-            return Ok(Some((found, index)));
-        }
-        tokio::select! {
-            biased;
-            changed = changes.changed() => if changed.is_err() { return Ok(Some((found, index))) },
-            () = &mut timeout => return Ok(Some((found, index))),
-        }
-    }
+    // The wait also ends if the record is evicted or pruned.
+    let has_ended =
+        move |state: &mpss_domain::State| read(state).is_none_or(|(found, _)| is_final(&found)).then_some(());
+    replica.wait_for(wait, has_ended).await;
+    Ok(replica.read(read).or(Some((found, index))))
 }

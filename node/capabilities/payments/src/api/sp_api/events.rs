@@ -203,26 +203,9 @@ pub(crate) async fn list(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Returns the number of the SP's last event, waiting up to `wait` for one after `after`. The state is at least as
 /// new as the one used to check the signature.
 async fn last_event(api: &ApiParts, sp: SpId, after: u64, wait: Duration) -> u64 {
-    let replica = &api.context.replica;
-    let last = || replica.read(|state| state.last_sp_event(sp));
-    let now = last();
-    if now != after || wait.is_zero() {
-        return now;
-    }
-    let mut changes = replica.watch();
-    let mut timeout = api.context.env.clock.sleep(wait);
-    loop {
-        changes.borrow_and_update();
-        let now = last();
-        if now != after {
-            return now;
-        }
-        tokio::select! {
-            biased;
-            changed = changes.changed() => if changed.is_err() { return now },
-            () = &mut timeout => return now,
-        }
-    }
+    let newer =
+        move |state: &mpss_domain::State| Some(state.last_sp_event(sp)).filter(|last| *last != after || wait.is_zero());
+    api.context.replica.wait_for(wait, newer).await.unwrap_or(after)
 }
 
 /// Returns the kind of `event`, or `None` for an event of an order that the feed never has.

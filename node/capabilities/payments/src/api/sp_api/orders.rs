@@ -58,7 +58,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     call.query(&[])?;
     let id = own_order(&api, sp, &call).await?;
     let (wait, _slots) = call.begin_wait(&api).unzip();
-    let read = |state: &mpss_domain::State| SpOrderSnapshot::find(state, id);
+    let read = move |state: &mpss_domain::State| SpOrderSnapshot::find(state, id);
     let found = now_or_final(&api, id, wait.unwrap_or_default(), read, SpOrderSnapshot::is_final).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())?;
     let mut response = response::found(&found.now(&api.context, index)?);
