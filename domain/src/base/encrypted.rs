@@ -59,8 +59,6 @@ encrypted! {
     EncryptedSpSecret, 128;
     /// Encrypted name, phone number and address of a shipment's recipient; sent to the SP.
     EncryptedRecipient, 2_048;
-    /// A person's own encryption key, encrypted with the vault key.
-    EncryptedPersonKey, 128;
-    /// A person's name and ID number, encrypted with the person's own key; shown masked.
+    /// Encrypted name and ID number of a person; shown masked.
     EncryptedIdentity, 512;
 }

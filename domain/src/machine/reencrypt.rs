@@ -32,7 +32,7 @@ pub enum SecretLocation {
     Recipient(OrderId, Msisdn),
     /// The bank account of a corporate customer's mandate (0) or standby mandate (1), with the customer's name.
     Mandate(CorporateId, u8, String),
-    /// A person's own encryption key.
+    /// A person's name and ID number.
     Person(PersonKey),
 }
 
@@ -47,7 +47,7 @@ pub(crate) fn reencrypt(state: &mut State, command: &Reencrypt) -> Outcome {
     state.entry.digest.feed(command);
     for (location, old, new) in &command.values {
         if let SecretLocation::Person(key) = location {
-            replace_person_key(state, *key, old, new);
+            replace_identity(state, *key, old, new);
         } else if let Some(bytes) = bytes_at(state, location).filter(|bytes| *bytes == old) {
             bytes.clone_from(new);
         }
@@ -55,9 +55,9 @@ pub(crate) fn reencrypt(state: &mut State, command: &Reencrypt) -> Outcome {
     Outcome::Done
 }
 
-fn replace_person_key(state: &mut State, key: PersonKey, old: &[u8], new: &[u8]) {
-    if let Some(mut person) = state.person(key).filter(|person| person.identity.data_key.0 == old) {
-        person.identity.data_key.0 = new.to_vec();
+fn replace_identity(state: &mut State, key: PersonKey, old: &[u8], new: &[u8]) {
+    if let Some(mut person) = state.person(key).filter(|person| person.identity.data.0 == old) {
+        person.identity.data.0 = new.to_vec();
         state.compliance.persons.by_code.insert(person.code, &person);
     }
 }
@@ -87,10 +87,10 @@ fn bytes_at<'a>(state: &'a mut State, location: &SecretLocation) -> Option<&'a m
 }
 
 impl State {
-    /// Returns the last part of [`State::encrypted_values`]: the keys of the persons from this customer code on.
-    pub fn person_keys_from(&self, first: CustomerCode) -> impl Iterator<Item = (SecretLocation, Vec<u8>)> {
+    /// Returns the last part of [`State::encrypted_values`]: the identities of the persons from this customer code on.
+    pub fn identities_from(&self, first: CustomerCode) -> impl Iterator<Item = (SecretLocation, Vec<u8>)> {
         let persons = self.compliance.persons.by_code.iter_from(first);
-        persons.map(|(_, row)| (SecretLocation::Person(row.identity.key), row.identity.data_key.0))
+        persons.map(|(_, row)| (SecretLocation::Person(row.identity.key), row.identity.data.0))
     }
 
     /// Returns all values encrypted with the vault key, except payment codes, which expire after a minute.
@@ -127,7 +127,7 @@ impl State {
                 .map(move |(index, mandate)| (Mandate(*id, index, row.name.clone()), mandate.account.number.as_bytes()))
         });
         let persons =
-            self.compliance.persons.by_code.first_key().into_iter().flat_map(|first| self.person_keys_from(first));
+            self.compliance.persons.by_code.first_key().into_iter().flat_map(|first| self.identities_from(first));
         secrets
             .chain(accounts)
             .chain(payouts)

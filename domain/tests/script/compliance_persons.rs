@@ -10,7 +10,7 @@
 //! ```
 
 use mpss_domain::Command;
-use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
+use mpss_domain::base::encrypted::EncryptedIdentity;
 use mpss_domain::command::{BeginVerification, GrantIdentityAccess, VerifyIdentity, VerifyInPerson};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding, IdentitySource, PersonKey};
 use mpss_domain::machine::reencrypt::SecretLocation;
@@ -35,7 +35,6 @@ impl Runner {
         let identity = Identity {
             key: PersonKey(number(step.need("doc")?)?),
             national_code: None,
-            data_key: EncryptedPersonKey::new(vec![1]),
             data: EncryptedIdentity::new(vec![2]),
             valid_until: step.get("valid").map(str::parse).transpose().map_err(|_| "valid is a date")?,
         };

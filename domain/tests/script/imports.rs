@@ -13,7 +13,7 @@
 use mpss_domain::accounting::fees::FeeRule;
 use mpss_domain::accounts::password::{LegacyHashing, LegacyScheme};
 use mpss_domain::accounts::{Language, Tier};
-use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
+use mpss_domain::base::encrypted::EncryptedIdentity;
 use mpss_domain::command::{ApplyImportPage, ApproveImportKeys, CancelImport, ReplaceLegacyPassword, StartImport};
 use mpss_domain::compliance::persons::{Identity, PersonKey};
 use mpss_domain::migration::{
@@ -83,7 +83,6 @@ fn legacy_subscriber(step: &ScriptStep<'_>) -> Result<ImportedSubscriber, String
     let identity = step.get("doc").map(number).transpose()?.map(|key| Identity {
         key: PersonKey(key.into()),
         national_code: None,
-        data_key: EncryptedPersonKey::new(vec![1]),
         data: EncryptedIdentity::new(vec![2]),
         valid_until,
     });

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use mpss_domain::accounts::password::{LegacyHashing, LegacyScheme};
 use mpss_domain::accounts::{Language, Tier};
-use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
+use mpss_domain::base::encrypted::EncryptedIdentity;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::cold::{ColdPolicy, Recall};
 use mpss_domain::compliance::persons::{Identity, IdentityFinding, IdentitySource, PersonKey};
@@ -31,7 +31,7 @@ pub(crate) const RIGHT: PasswordCheck = PasswordCheck { verifier_version: 1, mat
 const START: LogTime = LogTime(1_795_399_200_000);
 const BATCH: usize = 128;
 
-/// The length of a person's encrypted key, and of a typical encrypted name and ID number, in bytes.
+/// The length of a typical encrypted name and ID number, in bytes.
 const CIPHERTEXT_BYTES: usize = 73;
 
 /// The keys of the policy `payment-institution` that keep a row for each subscriber.
@@ -331,7 +331,6 @@ fn identity(subscriber: u64) -> Identity {
     Identity {
         key: PersonKey(scrambled(subscriber)),
         national_code: Some(NationalCode::of_digest(scrambled(subscriber))),
-        data_key: EncryptedPersonKey::new(vec![1; CIPHERTEXT_BYTES]),
         data: EncryptedIdentity::new(vec![2; CIPHERTEXT_BYTES]),
         valid_until: Some(START.plus_ms(3_000 * DAY_MS).business_day()),
     }

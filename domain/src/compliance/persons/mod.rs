@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::accounts::Tier;
 use crate::base::customer_code::NationalCode;
-use crate::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
+use crate::base::encrypted::EncryptedIdentity;
 use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn, StaffName};
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
@@ -182,9 +182,7 @@ pub struct Identity {
     pub key: PersonKey,
     /// The person's code in all provinces; `None` until this province has the national key.
     pub national_code: Option<NationalCode>,
-    /// The person's own encryption key, encrypted with the vault key.
-    pub data_key: EncryptedPersonKey,
-    /// The name and the ID number, encrypted with the person's own key.
+    /// The name and the ID number, encrypted with the vault key.
     pub data: EncryptedIdentity,
     /// The last day of the document's validity; `None` if it does not expire (长期).
     pub valid_until: Option<BusinessDay>,

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use mpss_domain::NationalCode;
-use mpss_domain::base::encrypted::{EncryptedIdentity, EncryptedPersonKey};
+use mpss_domain::base::encrypted::EncryptedIdentity;
 use mpss_domain::compliance::persons::NationalKey;
 use mpss_domain::compliance::persons::{Identity, PersonKey};
 use mpss_domain::support::recovery::IdDocumentCheck;
@@ -219,7 +219,7 @@ impl CardCipher {
         PersonKey(truncated_hmac(&*self.digest_key, labelled.as_bytes()))
     }
 
-    /// Digests an ID number, and encrypts it and the name with a new key that only this person's row holds.
+    /// Digests an ID number, and encrypts it and the name.
     #[must_use]
     pub fn encrypt_identity(
         &self,
@@ -229,14 +229,11 @@ impl CardCipher {
         random: &dyn Random,
     ) -> Identity {
         let key = self.person_key(number);
-        let mut data_key = Zeroizing::new([0_u8; 32]);
-        random.fill(&mut *data_key);
         let (aad, plaintext) = (person_aad(key), Zeroizing::new([number.reveal(), " ", name.reveal()].concat()));
         Identity {
             key,
             national_code: None,
-            data_key: EncryptedPersonKey::new(self.encrypt(&aad, &*data_key, random)),
-            data: EncryptedIdentity::new(Self::new(&*data_key).encrypt(&aad, plaintext.as_bytes(), random)),
+            data: EncryptedIdentity::new(self.encrypt(&aad, plaintext.as_bytes(), random)),
             valid_until,
         }
     }
@@ -271,9 +268,7 @@ impl CardCipher {
     /// # Errors
     /// [`DecryptError`] if the vault key or the person does not match.
     pub fn decrypt_identity(&self, identity: &Identity) -> Result<(PersonName, IdNumber), DecryptError> {
-        let aad = person_aad(identity.key);
-        let data_key = self.decrypt(&aad, identity.data_key.as_bytes())?;
-        let plaintext = Self::new(&data_key).decrypt(&aad, identity.data.as_bytes())?;
+        let plaintext = self.decrypt(&person_aad(identity.key), identity.data.as_bytes())?;
         let text = std::str::from_utf8(&plaintext).map_err(|_| DecryptError)?;
         let (number, name) = text.split_once(' ').ok_or(DecryptError)?;
         Ok((PersonName(Zeroizing::new(name.to_owned())), IdNumber(Zeroizing::new(number.to_owned()))))
@@ -363,8 +358,8 @@ mod tests {
 
         let both = CardCipher { ciphers: [new.ciphers.clone(), old.ciphers.clone()].concat(), ..old };
         assert_eq!(both.encrypt_identity(&name, &number, None, &random).key, identity.key);
-        let rewrapped = both.reencrypt(&SecretLocation::Person(identity.key), identity.data_key.as_bytes(), &random);
-        identity.data_key = EncryptedPersonKey::new(rewrapped.unwrap().unwrap());
+        let reencrypted = both.reencrypt(&SecretLocation::Person(identity.key), identity.data.as_bytes(), &random);
+        identity.data = EncryptedIdentity::new(reencrypted.unwrap().unwrap());
         let masked = new.masked_identity(&identity).unwrap();
         assert_eq!((masked.name.as_str(), masked.id_number.as_str()), ("**提", "110***************"));
         assert_eq!(new.masked_identity(&Identity { key: PersonKey(1), ..identity }), Err(DecryptError));

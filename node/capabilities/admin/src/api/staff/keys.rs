@@ -145,7 +145,7 @@ async fn reencrypt(State(api): State<ApiState>, call: ApiRequest) -> HandlerResu
         let (mut result, mut values) =
             (ReencryptionResult { waiting: waiting.count(), ..ReencryptionResult::default() }, Vec::new());
         let remaining: Box<dyn Iterator<Item = _>> = match cursor {
-            Some(first) => Box::new(state.person_keys_from(first)),
+            Some(first) => Box::new(state.identities_from(first)),
             None => Box::new(state.encrypted_values()),
         };
         for (slot, old) in remaining {
