@@ -388,7 +388,7 @@ pub(crate) fn claim_settled(state: &mut State, msisdn: Msisdn, amount: Money) {
 /// Records that a withdrawal was not credited, and is in the wallet again.
 pub(crate) fn withdrawal_returned(state: &mut State, id: WithdrawalId, wallet: AccountId, amount: Money) {
     cdrs::charge(state, |state| {
-        let msisdn = state.account(wallet).expect("an account is never removed").msisdn;
+        let msisdn = state.known_account(wallet).msisdn;
         let record = cdrs::plain(state, CdrKind::CorrectionCredit, msisdn, amount).about(id);
         Cdr { reason: "not_executed".to_owned(), ..record }
     });

@@ -21,7 +21,7 @@ impl State {
     /// Returns the part of the available balance that may be paid out in cash, in fen.
     #[must_use]
     pub fn payable_in_cash(&self, account: &Account) -> Money {
-        self.accounts.cash.get(&account.id).map_or(account.available, |cash| account.available.min(*cash))
+        self.accounts.cash.get(&account.id).map_or(account.available, |cash| account.available.min(cash))
     }
 }
 
@@ -45,15 +45,15 @@ impl CashFlow {
             Self::Unchanged => track_spending(state, account, before, after, LogTime(0)),
             Self::Returned(placed_at) => track_spending(state, account, before, after, placed_at),
             Self::Cash(amount) => {
-                if let Some(cash) = state.accounts.cash.get_mut(&account) {
+                state.accounts.cash.update(&account, |cash| {
                     *cash += amount;
                     state.entry.digest.feed(&(account, *cash));
-                }
+                });
             }
             Self::OtherMoney => {
-                if state.accounts.cash.get(&account).is_none() {
+                if !state.accounts.cash.contains(&account) {
                     state.entry.digest.feed(&(account, before));
-                    state.accounts.cash.insert(account, before);
+                    state.accounts.cash.insert(account, &before);
                 }
             }
         }
@@ -63,9 +63,9 @@ impl CashFlow {
 /// Tracks spending and returns. Non-cash money is spent first and returned first, so that a purchase and its refund
 /// turn none of it into cash. An order that was placed after the last non-cash spending has spent only cash.
 fn track_spending(state: &mut State, account: AccountId, before: Money, after: Money, placed_at: LogTime) {
-    let spent = state.accounts.cash_spent.get(&account).copied().unwrap_or(Money::ZERO);
-    let cash = state.accounts.cash.get(&account).copied();
-    let (other_spent, last_at) = state.accounts.other_spent.get(&account).copied().unwrap_or_default();
+    let spent = state.accounts.cash_spent.get(&account).unwrap_or(Money::ZERO);
+    let cash = state.accounts.cash.get(&account);
+    let (other_spent, last_at) = state.accounts.other_spent.get(&account).unwrap_or_default();
     let returnable = if placed_at > last_at.plus_ms(CLOCK_MARGIN_MS) { Money::ZERO } else { other_spent };
     // Both are negative for a return.
     let more_other = (before - after).clamp(-returnable, (before - cash.unwrap_or(before)).max(Money::ZERO));
@@ -73,7 +73,7 @@ fn track_spending(state: &mut State, account: AccountId, before: Money, after: M
     if more_other != Money::ZERO {
         state.entry.digest.feed(&(account, more_other));
         let at = if more_other.is_positive() { state.now } else { last_at };
-        state.accounts.other_spent.insert(account, (other_spent + more_other, at));
+        state.accounts.other_spent.insert(account, &(other_spent + more_other, at));
     }
     if more_spent == Money::ZERO {
         return;
@@ -81,19 +81,19 @@ fn track_spending(state: &mut State, account: AccountId, before: Money, after: M
     let (spent, cash) = (spent + more_spent, cash.map(|cash| cash - more_spent));
     state.entry.digest.feed(&(account, spent, cash));
     if spent.is_positive() {
-        state.accounts.cash_spent.insert(account, spent);
+        state.accounts.cash_spent.insert(account, &spent);
     } else {
         state.accounts.cash_spent.remove(&account);
     }
     if let Some(cash) = cash {
-        state.accounts.cash.insert(account, cash);
+        state.accounts.cash.insert(account, &cash);
     }
 }
 
 /// Checks that every cash row belongs to an account and is not negative.
 pub(crate) fn check_cash(state: &State) -> Result<(), String> {
     for (id, cash) in state.accounts.cash.iter() {
-        if cash.is_negative() || state.account(*id).is_none() {
+        if cash.is_negative() || state.account(id).is_none() {
             return Err(format!("{id} has paid out more cash than it received, or does not exist: {cash}"));
         }
     }

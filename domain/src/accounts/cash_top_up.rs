@@ -58,7 +58,7 @@ pub(crate) fn top_up_cash(
     let permit = MovementRequest {
         kind: MovementKind::TopUp,
         payer: Party::Agent(&agent),
-        payee: Party::Account(account),
+        payee: Party::Account(&account),
         amount,
     }
     .check(state)?;

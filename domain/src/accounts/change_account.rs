@@ -68,14 +68,14 @@ pub(crate) fn change_account(
 
     // All checks have passed; nothing below may fail.
     if let Some(verifier) = verifier {
-        let credential = &mut state.accounts.subscribers.get_mut(&msisdn).expect("it has an account").credential;
         // The day's failure count belongs to the subscriber, so a new password does not reset it.
-        credential.version += 1;
-        credential.verifier = verifier.clone();
+        state.accounts.update_subscriber(msisdn, |subscriber| {
+            subscriber.credential.version += 1;
+            subscriber.credential.verifier = verifier.clone();
+        });
         payment_codes::issue::expire_codes_of(state, msisdn);
     }
-    let account = state.accounts.by_id.get_mut(&id).expect("the account was looked up above");
-    (account.per_payment_limit, account.daily_limit) = limits;
+    state.accounts.update(id, |account| (account.per_payment_limit, account.daily_limit) = limits);
     persons::rows::on_limits_chosen(state, id, per_payment, daily);
     let password = verifier.is_some();
     movement::record_change(state, id, AccountChange::Changed { password, limits });

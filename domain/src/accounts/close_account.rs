@@ -49,7 +49,7 @@ pub(crate) fn close_account(
     let msisdn = password_check::owner_of(state, id, password_check)?;
     let account = state.account(id).expect("the account was looked up above");
     let (kind, balance) = (account.kind, account.available);
-    let cash = if pay_out_agent.is_some() { state.payable_in_cash(account) } else { Money::ZERO };
+    let cash = if pay_out_agent.is_some() { state.payable_in_cash(&account) } else { Money::ZERO };
     let closed_before = account.status == AccountStatus::Closed;
     if !(closed_before && balance.is_positive()) {
         account.check_active()?;
@@ -62,7 +62,7 @@ pub(crate) fn close_account(
     if account.open_orders > 0 || waits {
         return Err(Refusal::OpenOrdersRemain);
     }
-    let check = |destination, amount| payout::check(state, account, destination, amount, WithdrawalProof::Password);
+    let check = |destination, amount| payout::check(state, &account, destination, amount, WithdrawalProof::Password);
     let mut at_counter = Vec::new();
     if let Some(agent) = pay_out_agent.filter(|_| cash.is_positive()) {
         at_counter.push(check(Destination::Agent(agent.to_owned()), cash)?);
@@ -84,7 +84,7 @@ pub(crate) fn close_account(
         payout.execute(state);
     }
     if !closed_before {
-        state.accounts.by_id.get_mut(&id).expect("the account was looked up above").status = AccountStatus::Closed;
+        state.accounts.update(id, |row| row.status = AccountStatus::Closed);
         movement::record_change(state, id, AccountChange::Closed);
     }
     sms::notify::notify(state, msisdn, SmsContent::AccountClosed { kind, paid_out: cash });

@@ -62,14 +62,14 @@ fn oldest_open(state: &State, msisdn: Msisdn) -> Option<AccountId> {
 
 fn make_default(state: &mut State, msisdn: Msisdn, id: AccountId) {
     let kind = state.account(id).expect("the caller has found the account").kind;
-    state.accounts.subscribers.get_mut(&msisdn).expect("an open account has a subscriber").default_kind = kind;
+    state.accounts.update_subscriber(msisdn, |row| row.default_kind = kind);
     movement::record_change(state, id, AccountChange::MadeDefault);
     notify::notify(state, msisdn, SmsContent::DefaultAccountChanged { kind });
 }
 
 /// Checks that every subscriber with an open account has an open default account.
 pub(crate) fn check_defaults(state: &State) -> Result<(), String> {
-    let mut numbers = state.accounts.subscribers.iter().map(|(msisdn, _)| *msisdn);
+    let mut numbers = state.accounts.subscribers.iter().map(|(msisdn, _)| msisdn);
     match numbers.find(|msisdn| !is_default_open(state, *msisdn) && oldest_open(state, *msisdn).is_some()) {
         Some(msisdn) => Err(format!("{} has an open account, but no open default account", msisdn.masked())),
         None => Ok(()),

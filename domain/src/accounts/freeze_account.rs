@@ -60,9 +60,10 @@ pub(crate) fn freeze(state: &mut State, id: AccountId, until: Option<LogTime>) -
     check_unfreeze_date(state, until)?;
 
     // All checks have passed; nothing below may fail.
-    let account = state.accounts.by_id.get_mut(&id).expect("the account was looked up above");
-    account.status = AccountStatus::Frozen { until };
-    let kind = account.kind;
+    let kind = state.accounts.update(id, |account| {
+        account.status = AccountStatus::Frozen { until };
+        account.kind
+    });
     if let Some(until) = until {
         state.timers.insert(Timer::new(until, TimerKind::Unfreeze(id)), ());
     }
@@ -120,8 +121,7 @@ pub(crate) fn unfreeze(state: &mut State, id: AccountId) {
 
 /// Clears a freeze and its timer without a journal record or an SMS; the caller records what follows.
 pub(crate) fn clear_freeze(state: &mut State, id: AccountId) {
-    let account = state.accounts.by_id.get_mut(&id).expect("a frozen account exists");
-    let before = std::mem::replace(&mut account.status, AccountStatus::Active);
+    let before = state.accounts.update(id, |account| std::mem::replace(&mut account.status, AccountStatus::Active));
     if let AccountStatus::Frozen { until: Some(until) } = before {
         state.timers.remove(&Timer::new(until, TimerKind::Unfreeze(id)));
     }
@@ -129,7 +129,7 @@ pub(crate) fn clear_freeze(state: &mut State, id: AccountId) {
 
 /// Unfreezes an account whose unfreeze date has come.
 pub(crate) fn unfreeze_due(state: &mut State, timer: Timer, id: AccountId) {
-    let row = state.account(id).expect("accounts are never removed");
+    let row = state.known_account(id);
     assert!(
         row.status == AccountStatus::Frozen { until: Some(timer.due) },
         "an unfrozen account has no unfreeze timer"
@@ -146,7 +146,7 @@ fn reactivate(state: &mut State, id: AccountId) {
     let (msisdn, kind) = (account.msisdn, account.kind);
     let is_lost = guards::keep_frozen(state, msisdn, id);
     let status = if is_lost { AccountStatus::Frozen { until: None } } else { AccountStatus::Active };
-    state.accounts.by_id.get_mut(&id).expect("just found").status = status;
+    state.accounts.update(id, |row| row.status = status);
     state.accounts.back_office_freezes.remove(&id);
     if is_lost {
         return;

@@ -22,11 +22,12 @@ pub struct ReplaceLegacyPassword {
 /// Replaces the verifier, unless the password or the owner has changed meanwhile. The version stays, so that sessions
 /// and concurrent payments remain valid.
 pub(crate) fn replace(state: &mut State, command: &ReplaceLegacyPassword) -> Outcome {
-    if let Some(subscriber) = state.accounts.subscribers.get_mut(&command.msisdn)
+    if let Some(mut subscriber) = state.subscriber(command.msisdn)
         && subscriber.credential.version == command.verifier_version
         && subscriber.credential.verifier.legacy.is_some()
     {
         subscriber.credential.verifier = command.verifier.clone();
+        state.accounts.subscribers.insert(command.msisdn, &subscriber);
         state.entry.digest.feed(command);
     }
     Outcome::Done

@@ -37,6 +37,7 @@ use crate::accounts::transfer::{IncomingTransfer, Transfer};
 use crate::accounts::withdrawal::Withdrawals;
 use crate::base::ids::{AccountId, CustomerCode, Msisdn, RecordPosition, TransferId};
 use crate::base::money::Money;
+use crate::base::packed_table::PackedTable;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -46,27 +47,45 @@ use crate::base::time::{BusinessDay, LogTime};
 pub(crate) struct AccountRows {
     /// The number of customer codes issued.
     pub(crate) customers: u64,
-    pub(crate) subscribers: Table<Msisdn, Subscriber, 64>,
+    pub(crate) subscribers: PackedTable<Msisdn, Subscriber>,
     /// Number of attempts by day, phone number and kind.
     pub(crate) attempts: Table<(BusinessDay, (Msisdn, Attempt)), u8, 64>,
     /// The codes of `sms_code.rs`, by day of expiry, phone number and the attempt that a stranger's wrong one counts as.
     pub(crate) sms_codes: Table<(BusinessDay, (Msisdn, Attempt)), SentCode, 64>,
     pub(crate) lines: Table<Msisdn, Line, 64>,
-    pub(crate) by_id: Table<AccountId, Account, 32>,
+    pub(crate) by_id: PackedTable<AccountId, Account>,
     pub(crate) transfers: Table<TransferId, Transfer, 64>,
     /// Transfers from other provinces.
     pub(crate) incoming: Table<TransferId, IncomingTransfer, 64>,
     /// Cash share of each stored-value account, in fen. An account without a row holds only cash.
-    pub(crate) cash: Table<AccountId, Money, 64>,
+    pub(crate) cash: PackedTable<AccountId, Money>,
     /// Cash that was spent from a stored-value account and not refunded, in fen.
-    pub(crate) cash_spent: Table<AccountId, Money, 64>,
+    pub(crate) cash_spent: PackedTable<AccountId, Money>,
     /// Likewise, money that is not cash, with the time at which some was last spent.
-    pub(crate) other_spent: Table<AccountId, (Money, LogTime), 64>,
+    pub(crate) other_spent: PackedTable<AccountId, (Money, LogTime)>,
     /// Each wallet's money from recharge cards and transfers. A wallet without a row has had none.
-    pub(crate) untraced: Table<AccountId, UntracedShare, 64>,
+    pub(crate) untraced: PackedTable<AccountId, UntracedShare>,
     /// Accounts frozen by the bank or customer service, with the name of the party that froze each.
     pub(crate) back_office_freezes: Table<AccountId, String, 32>,
     pub(crate) withdrawals: Withdrawals,
+}
+
+impl AccountRows {
+    /// Changes an account, and returns the result of `change`.
+    ///
+    /// # Panics
+    /// If the account does not exist.
+    pub(crate) fn update<R>(&mut self, id: AccountId, change: impl FnOnce(&mut Account) -> R) -> R {
+        self.by_id.update(&id, change).expect("the rule has found the account, and accounts are never removed")
+    }
+
+    /// Changes a subscriber, and returns the result of `change`.
+    ///
+    /// # Panics
+    /// If the number has no subscriber.
+    pub(crate) fn update_subscriber<R>(&mut self, msisdn: Msisdn, change: impl FnOnce(&mut Subscriber) -> R) -> R {
+        self.subscribers.update(&msisdn, change).expect("the rule has found the subscriber")
+    }
 }
 
 /// The request that an SMS code confirms.
@@ -213,7 +232,7 @@ impl AccountStatus {
 }
 
 /// A subscriber's account.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Account {
     /// Account id; encodes the home province.
     pub id: AccountId,
@@ -239,6 +258,8 @@ pub struct Account {
     pub open_orders: u32,
     /// Log time at which the account was opened.
     pub opened_at: LogTime,
+    /// The version of the service agreement that the owner accepted by opening it; `None` if the owner did not open it here.
+    pub accepted_agreement: Option<u16>,
     /// The account's newest journal record; each record links to the previous one.
     pub last_record: Option<RecordPosition>,
 }
@@ -292,6 +313,11 @@ impl Account {
     /// [`Refusal::InsufficientFunds`].
     pub(crate) fn check_funds(&self, amount: Money, is_local: bool) -> Result<(), Refusal> {
         if is_local && amount > self.available { Err(Refusal::InsufficientFunds) } else { Ok(()) }
+    }
+
+    /// Counts the end of an order or transfer that uses this account.
+    pub(crate) const fn end_open_order(&mut self) {
+        self.open_orders = self.open_orders.checked_sub(1).expect("every closed order was opened");
     }
 
     /// Counts `amount` against today's limit.

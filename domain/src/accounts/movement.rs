@@ -8,7 +8,6 @@ use crate::accounts::cash::CashFlow;
 use crate::accounts::untraced::UntracedFlow;
 use crate::base::ids::{AccountId, IssuedId, Msisdn, TopUpId};
 use crate::base::money::Money;
-use crate::base::table::Slot;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::blocklist;
 use crate::controls::Permit;
@@ -140,9 +139,7 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
     match movement.open_orders {
         OpenOrders::Same => {}
         OpenOrders::OneMore => account.open_orders += 1,
-        OpenOrders::OneLess => {
-            account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
-        }
+        OpenOrders::OneLess => account.end_open_order(),
     }
     assert!(
         !account.available.is_negative() && !account.held.is_negative(),
@@ -156,18 +153,12 @@ fn step(account: &mut Account, movement: &Movement, today: BusinessDay) -> Money
 /// # Panics
 /// If the account does not exist or its balance would become negative; the rule must check both first.
 pub(crate) fn move_money(state: &mut State, id: AccountId, movement: Movement) -> Money {
-    move_money_at(state, state.accounts.by_id.find(&id).expect("the rule has looked up the account"), movement)
-}
-
-/// Like [`move_money`], but takes the slot of the account's row.
-pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement) -> Money {
     let today = state.now.business_day();
     let cash = movement.cash_flow();
     let untraced = movement.untraced_flow(state);
     let is_opening_balance = movement.against == LedgerAccount::Migration;
-    let account = state.accounts.by_id.at_mut(account);
-    let id = account.id;
-    let change = step(account, &movement, today);
+    let mut account = state.account(id).expect("the rule has looked up the account");
+    let change = step(&mut account, &movement, today);
     state.books.wallet_changed(change);
 
     // Held money still belongs to the subscriber, so a hold posts nothing.
@@ -198,6 +189,7 @@ pub(crate) fn move_money_at(state: &mut State, account: Slot, movement: Movement
     };
     let body = JournalBody::Posted { reason: movement.reason, postings, statement: Some(statement) };
     account.last_record = Some(state.entry.record(account.last_record, body));
+    state.accounts.by_id.insert(id, &account);
     let balance = account.available;
     let after = balance + account.held;
     cash.apply(state, id, after - change, after);
@@ -228,10 +220,12 @@ pub(crate) fn sweep(
     against: LedgerAccount,
     change: Money,
 ) {
-    let account = state.accounts.by_id.get_mut(&id).expect("an account is never removed");
-    let before = account.available + account.held;
-    account.available += change;
-    assert!(!account.available.is_negative(), "broken invariant: a wallet is below zero");
+    let before = state.accounts.update(id, |account| {
+        let before = account.available + account.held;
+        account.available += change;
+        assert!(!account.available.is_negative(), "broken invariant: a wallet is below zero");
+        before
+    });
     state.books.wallet_changed(change);
     let wallet = LedgerAccount::Wallet(id);
     let (debit, credit) = if change.is_negative() { (wallet, against) } else { (against, wallet) };
@@ -253,14 +247,15 @@ pub(crate) fn credit_from_wallet(
     reason: PostingReason,
     payer: Msisdn,
 ) -> Money {
-    let account = state.accounts.by_id.get_mut(&id).expect("the rule has looked up the account");
+    let mut account = state.account(id).expect("the rule has looked up the account");
     let before = account.available + account.held;
-    StoredValue(account).credit(amount);
+    StoredValue(&mut account).credit(amount);
     state.books.wallet_changed(amount);
     let balance = account.available;
     let statement = StatementLine { account: id, amount, balance, counterparty: Some(payer), sp: None, province: None };
     let body = JournalBody::Posted { reason, postings: Vec::new(), statement: Some(statement) };
     account.last_record = Some(state.entry.record(account.last_record, body));
+    state.accounts.by_id.insert(id, &account);
     CashFlow::OtherMoney.apply(state, id, before, before + amount);
     UntracedFlow::Received.apply(state, id, before, before + amount);
     blocklist::hooks::alert_account(state, id);
@@ -294,10 +289,12 @@ pub(crate) fn record_payout_agent(state: &mut State, account: AccountId, agent: 
 
 /// Records a change of an account that moves no money.
 pub(crate) fn record_change(state: &mut State, id: AccountId, change: AccountChange) {
-    let account = state.accounts.by_id.get_mut(&id).expect("the rule has looked up the account");
-    let (msisdn, opens_or_closes) = (account.msisdn, matches!(change, AccountChange::Opened | AccountChange::Closed));
+    let opens_or_closes = matches!(change, AccountChange::Opened | AccountChange::Closed);
     let body = JournalBody::AccountChanged { account: id, change };
-    account.last_record = Some(state.entry.record(account.last_record, body));
+    let msisdn = state.accounts.update(id, |account| {
+        account.last_record = Some(state.entry.record(account.last_record, body));
+        account.msisdn
+    });
     if opens_or_closes {
         crate::compliance::persons::hooks::on_account_opened_or_closed(state, msisdn);
     }

@@ -82,10 +82,10 @@ pub(crate) fn open_account(state: &mut State, opening: &OpenAccount) -> Result<O
 fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> {
     let &OpenAccount { msisdn, kind, tier, language, .. } = opening;
     home_check::check_home_is_here(state, msisdn)?;
-    let known = state.accounts.subscribers.find(&msisdn);
+    let mut known = state.subscriber(msisdn);
     let mut used = (Money::ZERO, BusinessDay(0));
-    if let Some(subscriber) = known {
-        let accounts = state.accounts.subscribers.at(subscriber).accounts;
+    if let Some(subscriber) = &mut known {
+        let accounts = subscriber.accounts;
         let same_kind = accounts[kind as usize].and_then(|id| state.account(id));
         if same_kind.is_some_and(|account| account.status != AccountStatus::Closed) {
             return Err(Refusal::AccountExists);
@@ -106,7 +106,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     let daily = opening.daily_limit.unwrap_or(limits.daily);
     let per_payment = opening.per_payment_limit.unwrap_or(limits.per_payment.min(daily));
     check_limits((per_payment, daily), limits)?;
-    if known.is_some_and(|subscriber| state.accounts.subscribers.at(subscriber).accounts[kind as usize].is_some()) {
+    if known.as_ref().is_some_and(|subscriber| subscriber.accounts[kind as usize].is_some()) {
         Quota::SubscriberReopenings.take(state, Owner::Subscriber(msisdn), 1)?;
     }
 
@@ -121,11 +121,12 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     }
     let default = state.select_account(msisdn, AccountSelector::Default);
     let has_default = default.is_some_and(|account| account.status != AccountStatus::Closed);
-    let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("registered");
-    if !has_default {
-        subscriber.default_kind = kind;
-    }
-    (subscriber.tier, subscriber.language) = (tier, language);
+    state.accounts.update_subscriber(msisdn, |subscriber| {
+        if !has_default {
+            subscriber.default_kind = kind;
+        }
+        (subscriber.tier, subscriber.language) = (tier, language);
+    });
     let opened_at = state.now;
     insert_account(
         state,
@@ -133,7 +134,7 @@ fn open(state: &mut State, opening: &OpenAccount) -> Result<AccountId, Refusal> 
     );
     persons::rows::on_limits_chosen(state, id, opening.per_payment_limit, opening.daily_limit);
     automatic_limits::assess::on_account_opened(state, msisdn);
-    let limits = state.limits_of(state.account(id).expect("just inserted"));
+    let limits = state.limits_of(&state.account(id).expect("just inserted"));
     sms::notify::notify(state, msisdn, SmsContent::AccountOpened { kind, limits });
     disclosures::accept::on_account_opened(state, id);
     if !has_default {
@@ -159,7 +160,7 @@ pub(crate) struct NewAccount {
 /// Gives a registered subscriber an active, empty account, and records its opening.
 pub(crate) fn insert_account(state: &mut State, new: NewAccount) {
     let NewAccount { id, msisdn, kind, per_payment_limit, daily_limit, used, opened_at } = new;
-    state.accounts.subscribers.get_mut(&msisdn).expect("registered").accounts[kind as usize] = Some(id);
+    state.accounts.update_subscriber(msisdn, |row| row.accounts[kind as usize] = Some(id));
     let account = Account {
         id,
         msisdn,
@@ -173,9 +174,10 @@ pub(crate) fn insert_account(state: &mut State, new: NewAccount) {
         used_day: used.1,
         open_orders: 0,
         opened_at,
+        accepted_agreement: None,
         last_record: None,
     };
-    state.accounts.by_id.insert(id, account);
+    state.accounts.by_id.insert(id, &account);
     movement::record_change(state, id, AccountChange::Opened);
 }
 
@@ -208,14 +210,14 @@ pub(crate) fn register(
         accounts: [None; 3],
         default_kind,
     };
-    state.accounts.subscribers.insert(msisdn, subscriber);
+    state.accounts.subscribers.insert(msisdn, &subscriber);
     state.compliance.persons.unverified += 1;
 }
 
 /// Returns a snapshot of the account as a command's outcome. The usage is normalised to today, so that the reply can be
 /// replayed on a later day.
 pub(crate) fn view_of(state: &State, id: AccountId, paid_out: Money) -> Outcome {
-    let mut account = state.account(id).expect("the rule has looked up the account").clone();
+    let mut account = state.account(id).expect("the rule has looked up the account");
     let today = state.now.business_day();
     (account.used, account.used_day) = (account.used_on(today), today);
     let withdrawal = state.newest_withdrawal(id);

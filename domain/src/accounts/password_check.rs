@@ -7,11 +7,11 @@
 use mpss_mutants::mutant;
 use serde::{Deserialize, Serialize};
 
+use crate::accounts::Subscriber;
 use crate::accounts::password::{Credential, PasswordCheck};
 use crate::accounts::{Attempt, attempts, movement};
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
-use crate::base::table::Slot;
 use crate::base::time::LogTime;
 use crate::compliance::automatic_limits;
 use crate::compliance::tills::allowances;
@@ -41,18 +41,20 @@ fn count_failure(credential: &mut Credential, by_owner: bool, now: LogTime, max:
 }
 
 /// Applies the result of a password verification. A lock refuses even a correct password, and a result for an outdated
-/// verifier is not counted as a failure. A new lock is recorded in the statement of `account`.
+/// verifier is not counted as a failure. A new lock is recorded in the statement of `account`. A change of
+/// `subscriber` is also stored.
 ///
 /// # Errors
 /// In this order: [`Refusal::PasswordLocked`], [`Refusal::PasswordChanged`], [`Refusal::WrongPassword`],
 /// [`Refusal::PhoneNotProven`].
 pub(crate) fn check_password(
     state: &mut State,
-    subscriber: Slot,
+    subscriber: &mut Subscriber,
     account: AccountId,
     password_check: PasswordCheck,
 ) -> Result<(), Refusal> {
-    let credential = &state.accounts.subscribers.at(subscriber).credential;
+    let msisdn = subscriber.msisdn;
+    let credential = &mut subscriber.credential;
     check_lock(state, credential, password_check.by_owner)?;
     if credential.version != password_check.verifier_version {
         return Err(Refusal::PasswordChanged);
@@ -62,17 +64,18 @@ pub(crate) fn check_password(
             if !password_check.by_owner {
                 return Err(Refusal::PhoneNotProven);
             }
-            state.accounts.subscribers.at_mut(subscriber).credential.has_unproven_number = false;
+            credential.has_unproven_number = false;
+            state.accounts.subscribers.insert(msisdn, subscriber);
         }
         // Success does not reset the count; otherwise an attacker would get four guesses after each payment.
         return Ok(());
     }
     let max = state.policy.password_failures_max;
-    let credential = &mut state.accounts.subscribers.at_mut(subscriber).credential;
-    if let Some(until) = count_failure(credential, password_check.by_owner, state.now, max) {
+    let locked_until = count_failure(credential, password_check.by_owner, state.now, max);
+    state.accounts.subscribers.insert(msisdn, subscriber);
+    if let Some(until) = locked_until {
         movement::record_change(state, account, AccountChange::PasswordLocked { until });
-        sms::notify::notify_at(state, subscriber, SmsContent::PasswordLocked { until });
-        let msisdn = state.accounts.subscribers.at(subscriber).msisdn;
+        sms::notify::notify_in(state, msisdn, subscriber.language, SmsContent::PasswordLocked { until });
         // A stranger must not be able to lower the subscriber's limit.
         if password_check.by_owner {
             automatic_limits::hooks::count_lock(state, msisdn);
@@ -140,7 +143,7 @@ pub(crate) fn check_password_of(
     msisdn: Msisdn,
     password_check: PasswordCheck,
 ) -> Result<(), Refusal> {
-    let Some(subscriber) = state.accounts.subscribers.find(&msisdn) else {
+    let Some(mut subscriber) = state.subscriber(msisdn) else {
         mutant!(AccountRevealedBeforeProof, return Err(Refusal::AccountNotFound));
         check_unlocked(state, msisdn, false)?;
         attempts::count(state, msisdn, Attempt::Password);
@@ -149,9 +152,8 @@ pub(crate) fn check_password_of(
         }
         return Err(Refusal::WrongPassword);
     };
-    let accounts = state.accounts.subscribers.at(subscriber).accounts;
-    let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-    check_password(state, subscriber, newest, password_check)
+    let newest = subscriber.accounts.into_iter().flatten().max().expect("a subscriber has had an account");
+    check_password(state, &mut subscriber, newest, password_check)
 }
 
 /// Checks that wrong passwords have not locked a number, which need not be a subscriber's.
@@ -182,7 +184,7 @@ pub(crate) fn owner_of(
 ) -> Result<Msisdn, Refusal> {
     let row = state.account(account).filter(|_| state.former_owner_of(account).is_none());
     let msisdn = row.ok_or(Refusal::AccountNotFound)?.msisdn;
-    let subscriber = state.accounts.subscribers.find(&msisdn).expect("an account belongs to a subscriber");
-    check_password(state, subscriber, account, password_check)?;
+    let mut subscriber = state.subscriber(msisdn).expect("an account belongs to a subscriber");
+    check_password(state, &mut subscriber, account, password_check)?;
     Ok(msisdn)
 }

@@ -3,11 +3,10 @@
 
 use crate::accounts::movement::OpenOrders;
 use crate::accounts::password::PasswordCheck;
-use crate::accounts::{AccountKind, AccountSelector, Attempt, attempts, password_check};
+use crate::accounts::{Account, AccountKind, AccountSelector, Attempt, Language, Subscriber, attempts, password_check};
 use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProvinceId, RailName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::base::table::Slot;
 use crate::compliance::blocklist;
 use crate::compliance::debit_facts::{DebitFacts, Purpose};
 use crate::compliance::step_up::hooks::Factors;
@@ -49,12 +48,12 @@ impl DebitContext {
     }
 }
 
-/// A checked payer: the account and the slots of its rows.
+/// A checked payer.
 #[derive(Clone, Copy)]
 pub(crate) struct Payer {
     pub(crate) id: AccountId,
-    pub(crate) account: Slot,
-    pub(crate) subscriber: Slot,
+    pub(crate) kind: AccountKind,
+    pub(crate) language: Language,
     /// The rail of an external account; `None` for local stored value, and for a free order.
     pub(crate) rail: Option<RailName>,
     /// For a bill payment, the customer and how the payer was authenticated.
@@ -97,28 +96,20 @@ pub(crate) fn check_payer(
     if let Authorization::Code(code, presenter) = authorization {
         present::check_code(state, code, presenter, msisdn, selector, amount)?;
     }
-    // The slots stay valid until the debit, because no subscriber or account is inserted or removed in between.
-    let Some((subscriber, id, account)) = find_account(state, msisdn, selector) else {
+    let Some((mut subscriber, account)) = find_account(state, msisdn, selector) else {
         return Err(refuse_without_account(state, msisdn, authorization));
     };
-    let limit = state.accounts.by_id.at(account).per_payment_limit;
+    let Account { id, kind, per_payment_limit: limit, .. } = account;
     match authorization {
         Authorization::Code(..) => {}
         Authorization::Consent => password_check::check_unlocked(state, msisdn, true)?,
         Authorization::Password(password_check) | Authorization::Bill(_, Some(password_check)) => {
-            password_check::check_password(state, subscriber, id, password_check)?;
+            password_check::check_password(state, &mut subscriber, id, password_check)?;
         }
         Authorization::Bill(customer, None) => {
-            allowance::check_without_password(
-                state,
-                state.accounts.subscribers.at(subscriber),
-                limit,
-                customer,
-                amount,
-            )?;
+            allowance::check_without_password(state, &subscriber, limit, customer, amount)?;
         }
     }
-    let kind = state.accounts.by_id.at(account).kind;
     let rail = match kind {
         AccountKind::StoredValue => state.link(id).map(|link| link.source.rail()),
         AccountKind::Communication | AccountKind::Bank => {
@@ -141,13 +132,8 @@ pub(crate) fn check_payer(
     let DebitContext { purpose, payee, .. } = context;
     let (from_balance, is_bill) = (kind == AccountKind::StoredValue, bill.is_some());
     let facts = DebitFacts { msisdn, account: id, amount, purpose, from_balance, is_bill };
-    let authenticated = AuthenticatedPayer {
-        account: state.accounts.by_id.at(account),
-        owner: state.accounts.subscribers.at(subscriber),
-        facts: &facts,
-        factors,
-        is_local: rail.is_none(),
-    };
+    let authenticated =
+        AuthenticatedPayer { account: &account, owner: &subscriber, facts: &facts, factors, is_local: rail.is_none() };
     let kind = if purpose == Purpose::Transfer { MovementKind::TransferOut } else { MovementKind::Purchase };
     let checked = MovementRequest { kind, payer: Party::Authenticated(&authenticated), payee, amount }.check(state);
     if !matches!(checked, Err(Refusal::TransactionNotAllowed)) {
@@ -156,7 +142,7 @@ pub(crate) fn check_payer(
     // Without the password, the refusal must not reveal the account's status, its balance or any rule.
     let is_unproved = matches!(authorization, Authorization::Bill(_, None));
     let permit = checked.map_err(|refusal| if is_unproved { Refusal::PasswordNeeded } else { refusal })?;
-    let payer = Payer { id, account, subscriber, rail, bill, facts, permit };
+    let payer = Payer { id, kind: account.kind, language: subscriber.language, rail, bill, facts, permit };
     if amount == Money::ZERO {
         attempts::check(state, msisdn, Attempt::FreeOrder, 1)?;
         return Ok(Payer { rail: None, ..payer });
@@ -165,12 +151,11 @@ pub(crate) fn check_payer(
     Ok(payer)
 }
 
-/// Returns the subscriber's slot, and the id and slot of the selected account if it is the subscriber's.
-fn find_account(state: &State, msisdn: Msisdn, selector: AccountSelector) -> Option<(Slot, AccountId, Slot)> {
-    let subscriber = state.accounts.subscribers.find(&msisdn)?;
-    let id = state.accounts.subscribers.at(subscriber).account_id(selector)?;
-    let account = state.accounts.by_id.find(&id)?;
-    (state.accounts.by_id.at(account).msisdn == msisdn).then_some((subscriber, id, account))
+/// Returns the subscriber, and the selected account if it is the subscriber's.
+fn find_account(state: &State, msisdn: Msisdn, selector: AccountSelector) -> Option<(Subscriber, Account)> {
+    let subscriber = state.subscriber(msisdn)?;
+    let account = state.account(subscriber.account_id(selector)?)?;
+    (account.msisdn == msisdn).then_some((subscriber, account))
 }
 
 /// Returns the refusal for a missing account. Only a caller with the subscriber's proof learns that it is missing.

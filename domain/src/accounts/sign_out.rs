@@ -16,9 +16,9 @@ pub struct RevokeSessions {
 
 /// Revokes the sessions. A number that is not a subscriber here has none, so this never fails.
 pub(crate) fn revoke_sessions(state: &mut State, command: &RevokeSessions) -> Result<Outcome, Refusal> {
-    if let Some(subscriber) = state.accounts.subscribers.get_mut(&command.msisdn) {
+    state.accounts.subscribers.update(&command.msisdn, |subscriber| {
         subscriber.credential.sign_outs = subscriber.credential.sign_outs.saturating_add(1);
         state.entry.digest.feed(&(command.msisdn, subscriber.credential.sign_outs));
-    }
+    });
     Ok(Outcome::Done)
 }

@@ -78,10 +78,6 @@ pub struct CreditTransfer {
     pub epoch: u64,
 }
 
-fn decrement_open_orders(account: &mut Account) {
-    account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
-}
-
 /// Debits the payer, and either credits a local payee or queues the credit for the payee's province.
 ///
 /// # Errors
@@ -146,11 +142,13 @@ fn new_transfer(state: &mut State, command: &TransferOrder, payer_account: Accou
 fn begin_transfer(state: &mut State, transfer: Transfer, payer: &Payer, local_payee: Option<AccountId>) {
     let Transfer { id, amount, .. } = transfer;
     debit_count::count(state, &payer.facts);
-    let account = state.accounts.by_id.get_mut(&payer.id).expect("the payer was checked");
-    account.count_use(amount, state.now.business_day());
+    let available = state.accounts.update(payer.id, |account| {
+        account.count_use(amount, state.now.business_day());
+        account.available
+    });
     // Only a wallet at the UPP passes the checks without the funds in its row.
-    if account.available < amount {
-        account.open_orders += 1;
+    if available < amount {
+        state.accounts.update(payer.id, |account| account.open_orders += 1);
         state.accounts.transfers.insert(id, Transfer { status: TransferStatus::Debiting, ..transfer });
         sweep::begin(state, payer.permit, id, payer.id, CallStep::Hold, amount);
     } else {
@@ -254,7 +252,7 @@ pub(crate) fn resume_transfer(state: &mut State, id: TransferId) -> Result<(), R
     let transfer = state.transfer(id).expect("an open transfer is retained").clone();
     let permit = MovementRequest {
         kind: MovementKind::FundedTransfer,
-        payer: Party::of_account(state, transfer.payer_account),
+        payer: Party::Account(&state.known_account(transfer.payer_account)),
         payee: Party::Province(transfer.payee_home),
         amount: transfer.amount,
     }
@@ -349,7 +347,7 @@ fn check_payee(
     let permit = MovementRequest {
         kind: MovementKind::TransferIn,
         payer: Party::Province(payer_home),
-        payee: Party::Account(account),
+        payee: Party::Account(&account),
         amount,
     }
     .check(state)?;
@@ -453,10 +451,7 @@ pub(crate) fn record_transfer_credit(
     }
     state.remove_effect(transfer.pending_effect);
     match result {
-        Ok(()) => {
-            let account = state.accounts.by_id.get_mut(&transfer.payer_account).expect("accounts are never removed");
-            decrement_open_orders(account);
-        }
+        Ok(()) => state.accounts.update(transfer.payer_account, Account::end_open_order),
         Err(_) if is_planted(Mutant::HoldNeverReleased) => {}
         Err(_) => return_transfer(state, &transfer),
     }

@@ -23,17 +23,19 @@ impl UntracedFlow {
     /// Updates the share of a wallet whose balance, including holds, went from `before` to `after`.
     pub(super) fn apply(self, state: &mut State, wallet: AccountId, before: Money, after: Money) {
         let rows = &mut state.accounts.untraced;
-        if matches!(self, Self::Received) {
-            rows.get_or_insert_with(wallet, UntracedShare::default).present += after - before;
+        let is_received = matches!(self, Self::Received);
+        let Some(mut row) = rows.get(&wallet).or_else(|| is_received.then(UntracedShare::default)) else { return };
+        if is_received {
+            row.present += after - before;
         }
-        let Some(row) = rows.get_mut(&wallet) else { return };
         let leaving = match self {
             Self::SpentOrReturned => (before - after).clamp(-row.spent, row.present),
             Self::Received | Self::Traced => (row.present - after).max(Money::ZERO),
         };
         row.present -= leaving;
         row.spent += leaving;
-        state.entry.digest.feed(&(wallet, *row));
+        rows.insert(wallet, &row);
+        state.entry.digest.feed(&(wallet, row));
     }
 }
 
@@ -54,10 +56,10 @@ pub(super) fn part_of(state: &State, wallet: &Account, amount: Money) -> Money {
 /// Removes a withdrawal from the wallet's shares, before its debit. Cash leaves before untraced money, which would
 /// otherwise remain in the wallet and be paid out as cash.
 pub(super) fn take_shares(state: &mut State, id: AccountId, amount: Money) -> Shares {
-    let wallet = state.account(id).expect("an account is never removed");
+    let wallet = state.known_account(id);
     let total = wallet.available + wallet.held;
-    let untraced = part_of(state, wallet, amount);
-    let all_cash = state.accounts.cash.get(&id).copied().unwrap_or(total);
+    let untraced = part_of(state, &wallet, amount);
+    let all_cash = state.accounts.cash.get(&id).unwrap_or(total);
     let all_untraced = state.accounts.untraced.get(&id).map_or(Money::ZERO, |row| row.present);
     let traced_after = total - amount - (all_untraced - untraced);
     let cash = (all_cash - traced_after).clamp(Money::ZERO, amount.min(all_cash));
@@ -72,11 +74,7 @@ pub(super) fn restore_shares(state: &mut State, id: AccountId, taken: Shares, am
 }
 
 fn add_shares(state: &mut State, id: AccountId, change: Shares) {
-    if let Some(cash) = state.accounts.cash.get_mut(&id) {
-        *cash += change.cash;
-    }
-    if let Some(row) = state.accounts.untraced.get_mut(&id) {
-        row.present += change.untraced;
-    }
+    state.accounts.cash.update(&id, |cash| *cash += change.cash);
+    state.accounts.untraced.update(&id, |row| row.present += change.untraced);
     state.entry.digest.feed(&(id, change));
 }

@@ -1,8 +1,9 @@
-//! A [`Table`] that keeps its rows encoded, for rows that every subscriber has and few commands read. Encoded, a row needs
-//! no padding, no allocation of its own and no room for absent fields, so it takes about a third of the memory. Each read
-//! decodes it.
+//! A [`Table`] that keeps its rows encoded, for rows that every subscriber has. Encoded, a row needs no padding, no
+//! allocation of its own and no room for absent fields. Each read decodes it. The chunks are a fourth level of the tree,
+//! so a clone copies one pointer for about half a million rows.
 
 use std::fmt;
+use std::hint::black_box;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use serde::ser::SerializeSeq;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::base::encoding;
-use crate::base::table::Table;
+use crate::base::table::{LANES, Table, search_each};
 
 /// Maximum number of rows in a chunk.
 const CHUNK_ROWS_MAX: usize = 64;
@@ -69,6 +70,12 @@ impl<K: Copy> Chunk<K> {
     }
 
     fn insert(&mut self, at: usize, key: K, row: &[u8]) {
+        // More rows follow an appended one, and the split of the full chunk frees its spare capacity.
+        if at == self.keys.len() {
+            self.bytes.extend_from_slice(row);
+            self.keys.push(key);
+            return self.ends.push(self.bytes.len() as u32);
+        }
         self.keys.reserve_exact(1);
         self.ends.reserve_exact(1);
         self.keys.insert(at, key);
@@ -106,6 +113,20 @@ impl<K: Ord + Copy> Chunks<K> {
     fn get(&self, key: K) -> Option<&[u8]> {
         let (_, chunk) = self.starting_at(key).next()?;
         Some(chunk.row(chunk.keys.binary_search(&key).ok()?))
+    }
+
+    fn prefetch(&self, keys: &[K]) {
+        for keys in keys.chunks(LANES) {
+            let bounds: Vec<_> = keys.iter().copied().map(UpperBound::Key).collect();
+            let chunks = self.by_bound.get_many_or_next(&bounds);
+            let lists = std::array::from_fn(|lane| match chunks.get(lane) {
+                Some(Some(chunk)) => &chunk.keys[..],
+                _ => keys,
+            });
+            for (chunk, at) in chunks.iter().zip(search_each(lists, keys, |key| key)) {
+                black_box(chunk.map(|chunk| (chunk.row(at).first().copied(), chunk.row(at).last().copied())));
+            }
+        }
     }
 
     fn insert(&mut self, key: K, row: &[u8]) {
@@ -157,6 +178,11 @@ impl<K: Ord + Copy, V: Serialize + DeserializeOwned> PackedTable<K, V> {
         self.chunks.get(*key).map(decode)
     }
 
+    /// Loads the rows of most of `keys` into the CPU cache, with interleaved searches like [`Table::get_many`].
+    pub(crate) fn prefetch(&self, keys: &[K]) {
+        self.chunks.prefetch(keys);
+    }
+
     /// Returns the first fields of a row without decoding the others. `Prefix` must list them in their order.
     pub(crate) fn get_prefix<Prefix: DeserializeOwned>(&self, key: &K) -> Option<Prefix> {
         self.chunks.get(*key).map(decode)
@@ -164,7 +190,7 @@ impl<K: Ord + Copy, V: Serialize + DeserializeOwned> PackedTable<K, V> {
 
     /// Inserts or replaces a row.
     pub(crate) fn insert(&mut self, key: K, row: &V) {
-        let mut bytes = Vec::with_capacity(64);
+        let mut bytes = Vec::with_capacity(128);
         encoding::encode_onto(row, &mut bytes);
         self.chunks.insert(key, &bytes);
     }
@@ -185,6 +211,12 @@ impl<K: Ord + Copy, V: Serialize + DeserializeOwned> PackedTable<K, V> {
 
     pub(crate) fn first_key(&self) -> Option<K> {
         self.chunks.by_bound.first().map(|(_, chunk)| chunk.keys[0])
+    }
+
+    /// Iterates over the keys from `key` on, in order, without decoding the rows.
+    pub(crate) fn keys_from(&self, key: K) -> impl Iterator<Item = K> {
+        let chunks = self.chunks.starting_at(key);
+        chunks.flat_map(move |(_, chunk)| &chunk.keys[chunk.keys.partition_point(|other| *other < key)..]).copied()
     }
 
     /// Iterates over all rows in key order.
@@ -278,6 +310,8 @@ mod tests {
             assert_eq!((table.len(), table.first_key()), (map.len(), map.keys().next().copied()));
             if step % 250 == 0 {
                 assert!(table.iter_from(key).eq(map.range(key..).map(|(key, row)| (*key, row.clone()))));
+                assert!(table.keys_from(key).eq(map.range(key..).map(|(key, _)| *key)));
+                table.prefetch(&Vec::from_iter(0..700));
                 clones.push((table.clone(), map.clone()));
             }
         }

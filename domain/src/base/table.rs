@@ -109,6 +109,23 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
 
     /// Returns the row of each of `keys`. Faster than separate lookups if the table is larger than the CPU cache.
     pub(crate) fn get_many(&self, keys: &[K]) -> Vec<Option<&V>> {
+        self.near_each(keys, |key, rows, at| (rows.keys[at] == *key).then(|| rows.row(at)))
+    }
+
+    /// Like [`Table::get_many`], but returns the next row for a key that has none, unless that row begins a leaf.
+    pub(super) fn get_many_or_next(&self, keys: &[K]) -> Vec<Option<&V>> {
+        self.near_each(keys, |key, rows, at| {
+            let at = at + usize::from(rows.keys[at] < *key);
+            (at < rows.keys.len()).then(|| rows.row(at))
+        })
+    }
+
+    /// Searches for all `keys`, and returns the row that `choose` takes from the place at which each search ends.
+    fn near_each<'a>(
+        &'a self,
+        keys: &[K],
+        choose: impl Fn(&K, &'a Rows<K, V>, usize) -> Option<&'a V>,
+    ) -> Vec<Option<&'a V>> {
         if self.is_empty() {
             return vec![None; keys.len()];
         }
@@ -120,7 +137,7 @@ impl<K: Ord + Copy, V: Clone, const LEAF: usize> Table<K, V, LEAF> {
             let rows: [&Rows<K, V>; LANES] = std::array::from_fn(|lane| &*leaves[lane][indexes[lane]].rows);
             let indexes = search_each(rows.map(|rows| &rows.keys[..]), keys, |key| key);
             let lanes = keys.iter().zip(rows).zip(indexes);
-            found.extend(lanes.map(|((key, rows), at)| (rows.keys[at] == *key).then(|| rows.row(at))));
+            found.extend(lanes.map(|((key, rows), at)| choose(key, rows, at)));
         }
         found
     }
@@ -361,7 +378,7 @@ fn search_keys<K: Ord>(keys: &[K], key: &K) -> usize {
 
 /// Runs [`search`] for each key in its own list. The binary searches advance in lockstep and are branchless, so that
 /// their cache misses overlap. No list may be empty.
-fn search_each<K: Ord, T>(lists: [&[T]; LANES], keys: &[K], key_of: impl Fn(&T) -> &K) -> [usize; LANES] {
+pub(super) fn search_each<K: Ord, T>(lists: [&[T]; LANES], keys: &[K], key_of: impl Fn(&T) -> &K) -> [usize; LANES] {
     let (mut indexes, mut sizes) = ([0; LANES], lists.map(<[T]>::len));
     let longest = sizes.into_iter().take(keys.len()).max().unwrap_or(1);
     for _ in 0..longest.next_power_of_two().ilog2() {

@@ -28,7 +28,7 @@ pub(crate) fn uncount(state: &mut State, account: AccountId, amount: Money, at: 
     if !amount.is_positive() || state.former_owner_of(account).is_some() {
         return;
     }
-    let row = state.account(account).expect("an account is never removed");
+    let row = state.known_account(account);
     let (msisdn, kind) = (row.msisdn, row.kind);
     step_up::hooks::uncount_debit(state, msisdn, amount, at);
     if kind == AccountKind::StoredValue {

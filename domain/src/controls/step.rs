@@ -4,7 +4,7 @@ use crate::accounting::balancing::queries::charged_back_top_ups;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::exposure;
 use crate::accounts::{Account, AccountStatus, Subscriber, movement};
-use crate::base::ids::{AccountId, CorporateId, ProvinceId, SpId};
+use crate::base::ids::{CorporateId, ProvinceId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::blocklist::Flow;
@@ -59,11 +59,6 @@ pub(crate) struct AuthenticatedPayer<'a> {
 }
 
 impl<'a> Party<'a> {
-    /// Returns the party of an account that the rule has looked up.
-    pub(crate) fn of_account(state: &'a State, id: AccountId) -> Self {
-        Self::Account(state.account(id).expect("an account is never removed"))
-    }
-
     pub(crate) const fn of_counterparty(counterparty: &Counterparty) -> Self {
         match *counterparty {
             Counterparty::Sp(sp) => Self::Merchant(sp),
@@ -175,15 +170,15 @@ fn check_blocklist(state: &State, party: Party<'_>, flow: Flow) -> Result<(), Re
 }
 
 fn check_limits(state: &State, party: Party<'_>, amount: Money) -> Result<(), Refusal> {
-    let (account, owner) = match party {
+    let (account, tier) = match party {
         Party::Authenticated(payer) if payer.facts.is_bill => {
             return allowance::check_bill_limits(state, payer.owner, payer.account.kind, amount);
         }
-        Party::Authenticated(payer) => (payer.account, payer.owner),
-        Party::Account(account) => (account, state.subscriber(account.msisdn).ok_or(Refusal::AccountNotFound)?),
+        Party::Authenticated(payer) => (payer.account, payer.owner.tier),
+        Party::Account(account) => (account, state.subscriber(account.msisdn).ok_or(Refusal::AccountNotFound)?.tier),
         _ => return Ok(()),
     };
-    account.check_debit(amount, state.now.business_day(), state.policy.limits(account.kind, owner.tier), false)?;
+    account.check_debit(amount, state.now.business_day(), state.policy.limits(account.kind, tier), false)?;
     automatic_limits::hooks::check_amount(state, account, amount)
 }
 

@@ -154,7 +154,7 @@ fn check_payments(state: &State) -> Result<(), String> {
         ensure(by_status, || format!("{id} is {:?} and was refunded {}", payment.status, payment.refunded))?;
     }
     for (id, account) in state.accounts.by_id.iter() {
-        let counted = held.get(id).copied().unwrap_or_default();
+        let counted = held.get(&id).copied().unwrap_or_default();
         ensure(account.held == counted, || format!("{id} holds {}, its payments {counted}", account.held))?;
     }
     Ok(())
@@ -324,11 +324,11 @@ fn check_accounts(state: &State, open: &OpenOrders) -> Result<(), String> {
     for (id, account) in state.accounts.by_id.iter() {
         ensure(!account.available.is_negative() && !account.held.is_negative(), || format!("{id} is below zero"))?;
         ensure(!account.used.is_negative(), || format!("{id} has negative daily usage"))?;
-        let counted = open.get(id).copied().unwrap_or_default();
+        let counted = open.get(&id).copied().unwrap_or_default();
         ensure(account.open_orders == counted, || {
             format!("{id} counts {} open orders, there are {counted}", account.open_orders)
         })?;
-        if state.former_owner_of(*id).is_some() {
+        if state.former_owner_of(id).is_some() {
             ensure(account.status == AccountStatus::Closed, || format!("{id} is open and belongs to a former owner"))?;
         } else {
             ensure(state.accounts.subscribers.get(&account.msisdn).is_some(), || {
@@ -336,7 +336,7 @@ fn check_accounts(state: &State, open: &OpenOrders) -> Result<(), String> {
             })?;
         }
         if let AccountStatus::Frozen { until: Some(until) } = account.status {
-            ensure(state.timers.get(&Timer::new(until, TimerKind::Unfreeze(*id))).is_some(), || {
+            ensure(state.timers.get(&Timer::new(until, TimerKind::Unfreeze(id))).is_some(), || {
                 format!("{id} has no unfreeze timer")
             })?;
         }

@@ -43,21 +43,12 @@ fn buyers(state: &State, commands: &[CommandEnvelope]) {
         _ => None,
     });
     let (numbers, selectors): (Vec<_>, Vec<_>) = purchases.unzip();
-    let subscribers = state.accounts.subscribers.get_many(&numbers);
-    let accounts = subscribers.into_iter().zip(selectors).filter_map(|(subscriber, selector)| {
-        let subscriber = subscriber?;
-        black_box((subscriber.credential.version, subscriber.tier));
-        subscriber.account_id(selector)
-    });
-    let accounts: Vec<_> = accounts.collect();
-    for account in state.accounts.by_id.get_many(&accounts).into_iter().flatten() {
-        black_box((account.msisdn, account.available, account.open_orders));
-    }
-    for table in [&state.accounts.cash, &state.accounts.cash_spent] {
-        for money in table.get_many(&accounts).into_iter().flatten() {
-            black_box(*money);
-        }
-    }
+    state.accounts.subscribers.prefetch(&numbers);
+    let selected = |(msisdn, selector)| state.subscriber(msisdn)?.account_id(selector);
+    let accounts: Vec<_> = numbers.into_iter().zip(selectors).filter_map(selected).collect();
+    state.accounts.by_id.prefetch(&accounts);
+    state.accounts.cash.prefetch(&accounts);
+    state.accounts.cash_spent.prefetch(&accounts);
 }
 
 fn delivered(state: &State, orders: &[OrderId]) {

@@ -47,7 +47,7 @@ impl State {
     }
 
     /// Returns all subscribers, in the order of their numbers.
-    pub fn subscribers(&self) -> impl Iterator<Item = &Subscriber> {
+    pub fn subscribers(&self) -> impl Iterator<Item = Subscriber> {
         self.accounts.subscribers.iter().map(|(_, subscriber)| subscriber)
     }
 
@@ -66,7 +66,7 @@ impl State {
     #[must_use]
     pub fn cash_share(&self, wallet: &Account) -> Money {
         let balance = wallet.available + wallet.held;
-        self.accounts.cash.get(&wallet.id).map_or(balance, |cash| balance.min(*cash))
+        self.accounts.cash.get(&wallet.id).map_or(balance, |cash| balance.min(cash))
     }
 
     /// Returns all counted spending of a customer, and that of the current calendar year, in fen.

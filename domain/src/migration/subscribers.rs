@@ -104,7 +104,7 @@ pub(super) fn create(state: &mut State, import: &Import, row: &ImportedSubscribe
     for account in &row.accounts {
         let id = create_account(state, import, msisdn, tier, account);
         if account.frozen_by.is_some() || row.is_lost {
-            state.accounts.by_id.get_mut(&id).expect("just created").status = AccountStatus::Frozen { until: None };
+            state.accounts.update(id, |row| row.status = AccountStatus::Frozen { until: None });
             movement::record_change(state, id, AccountChange::Frozen { until: None });
         }
         match account.frozen_by {

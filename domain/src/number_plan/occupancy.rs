@@ -18,7 +18,7 @@ impl State {
     pub fn occupied_blocks(&self, list: &[Blocks]) -> Vec<OccupiedBlock> {
         let count = |first: Msisdn| {
             let prefix = first.prefix();
-            let rows = self.accounts.subscribers.iter_from(first).take_while(|(msisdn, _)| msisdn.prefix() == prefix);
+            let rows = self.accounts.subscribers.keys_from(first).take_while(|msisdn| msisdn.prefix() == prefix);
             OccupiedBlock { prefix, subscribers: rows.count() as u16 }
         };
         first_numbers(&occupied(self, list)).map(count).collect()
@@ -39,7 +39,7 @@ fn is_occupied(state: &State, first: Msisdn) -> bool {
     let member = state.corporate.coverages.current.iter_from(BilledNumber::Mobile(first)).next();
     let mut lines =
         state.accounts.lines.iter_from(first).map(|(msisdn, _)| *msisdn).take_while(|msisdn| is_inside(*msisdn));
-    state.accounts.subscribers.iter_from(first).next().is_some_and(|(msisdn, _)| is_inside(*msisdn))
+    state.accounts.subscribers.keys_from(first).next().is_some_and(is_inside)
             || matches!(member, Some((BilledNumber::Mobile(msisdn), _)) if is_inside(*msisdn))
             // A former owner can still claim a balance or win a prize.
             || lines.any(|msisdn| !state.former_owners(msisdn).is_empty())

@@ -24,7 +24,7 @@ use crate::{orders, sms};
 pub(crate) fn pay_here(state: &mut State, order: &mut Order, payer: Payer, reserve: bool) {
     if order.account == AccountSelector::Default {
         // The order's refunds and statistics must not follow a later change of the default account.
-        order.account = AccountSelector::Kind(state.accounts.by_id.at(payer.account).kind);
+        order.account = AccountSelector::Kind(payer.kind);
     }
     let is_external = payer.rail.is_some();
     let details = Debit {
@@ -73,9 +73,9 @@ pub(crate) fn debit(state: &mut State, debit: Debit) {
     }
     let Debit { order, amount, hold, .. } = debit;
     let counts = if debit.payer.bill.is_some() { LimitScope::Separate } else { LimitScope::Daily };
-    let balance = movement::move_money_at(
+    let balance = movement::move_money(
         state,
-        debit.payer.account,
+        debit.payer.id,
         Movement {
             permit: debit.payer.permit,
             step: if hold { Step::Hold(counts) } else { Step::Debit(counts) },
@@ -108,5 +108,5 @@ pub(crate) fn debit(state: &mut State, debit: Debit) {
     } else {
         SmsContent::Debited { order, title: debit.title, amount, balance }
     };
-    sms::notify::notify_at(state, debit.payer.subscriber, content);
+    sms::notify::notify_in(state, debit.msisdn, debit.payer.language, content);
 }

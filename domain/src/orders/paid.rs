@@ -32,8 +32,7 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
         let payment = state.orders.payments.get(&order.payment).expect("a payment is retained with its order");
         let account = payment.account.expect("a captured payment has an account");
         let (payment, amount) = (payment.id, order.amount);
-        let account = state.accounts.by_id.get_mut(&account).expect("accounts are never removed");
-        account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
+        payment_calls::decrement_open_orders(state, account);
         accounting::note_product_details(state, order);
         payment_calls::capture_held(state, payment, amount);
     } else {

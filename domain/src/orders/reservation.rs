@@ -43,7 +43,7 @@ impl State {
         }
         MovementRequest {
             kind: MovementKind::ReservationCharge,
-            payer: Party::of_account(self, account),
+            payer: Party::Account(&self.known_account(account)),
             payee: Party::Other,
             amount: payment.amount,
         }

@@ -238,7 +238,7 @@ pub(crate) fn unbind_card(
     match status {
         BindingStatus::Waiting => close_binding(state, id, BindingStatus::Ended),
         BindingStatus::Active(account) => {
-            let row = state.account(account).expect("an account is never removed");
+            let row = state.known_account(account);
             let open = row.open_orders > 0 || state.link(account).is_some_and(|link| link.open_calls > 0);
             if open {
                 return Err(Refusal::OpenOrdersRemain);
@@ -248,7 +248,7 @@ pub(crate) fn unbind_card(
                 if let AccountStatus::Frozen { until: Some(until) } = before {
                     state.timers.remove(&Timer::new(until, TimerKind::Unfreeze(account)));
                 }
-                state.accounts.by_id.get_mut(&account).expect("just found").status = AccountStatus::Closed;
+                state.accounts.update(account, |row| row.status = AccountStatus::Closed);
                 state.accounts.back_office_freezes.remove(&account);
                 movement::record_change(state, account, AccountChange::Closed);
                 sms::notify::notify(
@@ -295,7 +295,7 @@ pub(crate) fn push_top_up(
         .ok_or(Refusal::AccountNotFound)?;
     let id = account.id;
     let permit =
-        MovementRequest { kind: MovementKind::TopUp, payer: Party::Other, payee: Party::Account(account), amount }
+        MovementRequest { kind: MovementKind::TopUp, payer: Party::Other, payee: Party::Account(&account), amount }
             .check(state)?;
     Quota::BankTopUps.take(state, Owner::Bank(bank_name), usage::whole_yuan(amount))?;
 

@@ -139,8 +139,8 @@ fn check_unsent(state: &State, call: &Call) -> Result<(), Refusal> {
             }
             MovementRequest {
                 kind: MovementKind::QueuedWithdrawal,
-                payer: Party::of_account(state, wallet),
-                payee: Party::of_account(state, call.account),
+                payer: Party::Account(&state.known_account(wallet)),
+                payee: Party::Account(&state.known_account(call.account)),
                 amount: call.amount,
             }
             .check(state)

@@ -3,6 +3,7 @@
 
 use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
+use crate::accounts::Account;
 use crate::accounts::movement;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
 use crate::accounts::payer::Debit;
@@ -36,13 +37,14 @@ pub(crate) fn account_of(payment: &Payment) -> AccountId {
 pub(crate) fn authorize_on_rail(state: &mut State, rail: RailName, debit: Debit) {
     let Debit { payment: id, amount, .. } = debit;
     let today = state.now.business_day();
-    let account = state.accounts.by_id.at_mut(debit.payer.account);
-    if debit.payer.bill.is_none() {
-        account.count_use(amount, today);
-    }
-    if debit.open_orders == OpenOrders::OneMore {
-        account.open_orders += 1;
-    }
+    state.accounts.update(debit.payer.id, |account| {
+        if debit.payer.bill.is_none() {
+            account.count_use(amount, today);
+        }
+        if debit.open_orders == OpenOrders::OneMore {
+            account.open_orders += 1;
+        }
+    });
     let payment = Payment {
         order: Some(debit.order),
         msisdn: Some(debit.msisdn),
@@ -242,16 +244,16 @@ pub(crate) fn uncount_payment(state: &mut State, id: PaymentId, amount: Money) {
 /// Subtracts `amount` from the account's daily usage, if `day` is still current.
 pub(crate) fn uncount(state: &mut State, account: AccountId, day: crate::base::time::BusinessDay, amount: Money) {
     let today = state.now.business_day();
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
-    if day == today && account.used_day == today {
-        assert!(account.used >= amount, "broken invariant: daily usage is less than the returned amount");
-        account.used -= amount;
-    }
+    state.accounts.update(account, |account| {
+        if day == today && account.used_day == today {
+            assert!(account.used >= amount, "broken invariant: daily usage is less than the returned amount");
+            account.used -= amount;
+        }
+    });
 }
 
 pub(crate) fn decrement_open_orders(state: &mut State, account: AccountId) {
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
-    account.open_orders = account.open_orders.checked_sub(1).expect("every closed order was opened");
+    state.accounts.update(account, Account::end_open_order);
 }
 
 pub(crate) fn notify_payer(
@@ -261,7 +263,7 @@ pub(crate) fn notify_payer(
 ) {
     let payment = state.payment(id).expect("the caller has found it");
     let account = account_of(payment);
-    let kind = state.account(account).expect("an account is never removed").kind;
+    let kind = state.known_account(account).kind;
     sms::notify::notify_owner(state, account, text(kind));
 }
 
@@ -303,7 +305,6 @@ pub(crate) fn journal_with_statement(
             _ => None,
         }),
     };
-    let account = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
     let body = JournalBody::Posted { reason, postings, statement: Some(statement) };
-    account.last_record = Some(state.entry.record(account.last_record, body));
+    state.accounts.update(account, |account| account.last_record = Some(state.entry.record(account.last_record, body)));
 }

@@ -114,6 +114,7 @@ mod tests {
             used_day: BusinessDay(0),
             open_orders: 0,
             opened_at: LogTime(0),
+            accepted_agreement: None,
             last_record: None,
         };
         assert_rail_contract(&mut StoredValue(&mut account));

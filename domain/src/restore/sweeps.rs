@@ -56,7 +56,7 @@ pub(super) fn wallet_of(state: &State, lost: &LostSweep) -> Result<AccountId, Re
 
 /// Books a lost sweep, up to the available balance of `wallet`. The rest stays in `suspense` as an open difference.
 pub(super) fn deduct(state: &mut State, lost: &LostSweep, wallet: AccountId) {
-    let amount = lost.amount.min(state.account(wallet).expect("an account is never removed").available);
+    let amount = lost.amount.min(state.known_account(wallet).available);
     suspense::change(state, lost.difference, |row| {
         row.msisdn = Some(lost.msisdn);
         row.item += amount;

@@ -1,8 +1,7 @@
 //! SMS notifications, sent to a subscriber for every account change (source §5.4).
 
-use crate::accounts::{AccountKind, Subscriber};
+use crate::accounts::{AccountKind, Language};
 use crate::base::ids::{AccountId, Msisdn};
-use crate::base::table::Slot;
 use crate::quotas::{Owner, Quota};
 use crate::sms::backlog;
 use crate::sms::templates::SmsContent;
@@ -12,10 +11,10 @@ use crate::state::effect::Effect;
 
 /// Queues an SMS to a subscriber, in the subscriber's language. Does nothing if the number has no subscriber.
 pub(crate) fn notify(state: &mut State, msisdn: Msisdn, sms: SmsContent) {
-    if let Some(subscriber) = state.accounts.subscribers.find(&msisdn) {
-        let wallet = state.accounts.subscribers.at(subscriber).accounts[AccountKind::StoredValue as usize];
+    if let Some(subscriber) = state.subscriber(msisdn) {
+        let wallet = subscriber.accounts[AccountKind::StoredValue as usize];
         let is_at_upp = wallet.is_some_and(|wallet| state.is_kept_by_upp(wallet));
-        notify_at(state, subscriber, if is_at_upp { without_balance(sms) } else { sms });
+        notify_in(state, msisdn, subscriber.language, if is_at_upp { without_balance(sms) } else { sms });
     }
 }
 
@@ -45,13 +44,12 @@ fn without_balance(sms: SmsContent) -> SmsContent {
 /// its request after a delay, because the number may have changed hands since.
 pub(crate) fn notify_owner(state: &mut State, account: AccountId, sms: SmsContent) {
     if state.former_owner_of(account).is_none() {
-        notify(state, state.account(account).expect("an account is never removed").msisdn, sms);
+        notify(state, state.known_account(account).msisdn, sms);
     }
 }
 
-/// Like [`notify`], but takes the slot of the subscriber's row.
-pub(crate) fn notify_at(state: &mut State, subscriber: Slot, sms: SmsContent) {
-    let &Subscriber { msisdn, language, .. } = state.accounts.subscribers.at(subscriber);
+/// Like [`notify`], for a caller that has read the subscriber's language.
+pub(crate) fn notify_in(state: &mut State, msisdn: Msisdn, language: Language, sms: SmsContent) {
     // A change costs its sender nothing, and a freeze must not be refused.
     if matches!(
         sms,

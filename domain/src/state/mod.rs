@@ -271,24 +271,32 @@ impl State {
 
     /// Returns the subscriber of this province with this number.
     #[must_use]
-    pub fn subscriber(&self, msisdn: Msisdn) -> Option<&Subscriber> {
+    pub fn subscriber(&self, msisdn: Msisdn) -> Option<Subscriber> {
         self.accounts.subscribers.get(&msisdn)
     }
 
     /// Returns the account with this id.
     #[must_use]
-    pub fn account(&self, id: AccountId) -> Option<&Account> {
+    pub fn account(&self, id: AccountId) -> Option<Account> {
         self.accounts.by_id.get(&id)
     }
 
+    /// Returns an account that another row refers to.
+    ///
+    /// # Panics
+    /// If there is no such account.
+    pub(crate) fn known_account(&self, id: AccountId) -> Account {
+        self.account(id).expect("an account is never removed")
+    }
+
     /// Returns all accounts, including closed ones, in id order.
-    pub fn accounts(&self) -> impl Iterator<Item = &Account> {
+    pub fn accounts(&self) -> impl Iterator<Item = Account> {
         self.accounts.by_id.iter().map(|(_, account)| account)
     }
 
     /// Returns the subscriber's account that `selector` refers to.
     #[must_use]
-    pub fn select_account(&self, msisdn: Msisdn, selector: AccountSelector) -> Option<&Account> {
+    pub fn select_account(&self, msisdn: Msisdn, selector: AccountSelector) -> Option<Account> {
         match selector {
             AccountSelector::Id(id) => self.account(id).filter(|account| account.msisdn == msisdn),
             AccountSelector::Kind(_) | AccountSelector::Default => {

@@ -87,7 +87,7 @@ impl Runner {
     fn limit_value(&self, name: &str, key: &str) -> Result<String, String> {
         let account = self.state.account(self.account(name)?).ok_or("there is no such account")?;
         Ok(match (key, self.state.limit_assessment(account.msisdn)) {
-            ("daily", _) => self.state.limits_of(account).1.to_string(),
+            ("daily", _) => self.state.limits_of(&account).1.to_string(),
             (_, None) => "none".to_owned(),
             ("grade", Some(row)) => row.grade.name().to_owned(),
             ("score", Some(row)) => row.score.to_string(),

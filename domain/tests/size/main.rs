@@ -63,7 +63,7 @@ fn full_subscriber_takes_few_bytes() {
     province.run_all(&Vec::from_iter((0..COUNT).map(purchase)));
     province.wait(5 * DAY_MS);
     let bytes = -growth(|| drop(province.state)) / COUNT as i64;
-    assert!(bytes <= 1_200, "{bytes}");
+    assert!(bytes <= 800, "{bytes}");
 }
 
 #[test]

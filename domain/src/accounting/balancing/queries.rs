@@ -80,7 +80,7 @@ impl State {
 }
 
 /// Returns the stored-value account of the subscriber whom a difference concerns, who may no longer have the number.
-pub(super) fn wallet_of<'a>(state: &'a State, row: &Difference) -> Option<&'a Account> {
+pub(super) fn wallet_of(state: &State, row: &Difference) -> Option<Account> {
     let account = row.case.as_ref().and_then(|case| state.account(case.call.account));
     let msisdn = account.map(|account| account.msisdn).or(row.msisdn)?;
     match account.and_then(|account| state.former_owner_of(account.id)) {
@@ -98,7 +98,7 @@ pub(crate) fn charged_back_top_ups(state: &State, wallet: AccountId) -> Money {
 
 /// Returns the wallets that may have the money of a charged-back top-up: the one that received it, which may be closed
 /// and still gets refunds, the one that it has been consolidated into, and the subscriber's current one.
-pub(super) fn wallets_of_top_up<'a>(state: &'a State, row: &Difference) -> Vec<&'a Account> {
+pub(super) fn wallets_of_top_up(state: &State, row: &Difference) -> Vec<Account> {
     let credited = row.case.as_ref().and_then(|case| match case.subject {
         Subject::BankTopUp(id) => Some(state.bank_top_up(id)?.account),
         Subject::Recharge(_) => Some(case.call.account),

@@ -73,7 +73,7 @@ pub(super) fn complete_return(state: &mut State, case: &CallCase, order: Option<
     crate::corporate::uncoverable::count(state, call, &cdr);
     crate::corporate::bill_refunds::count(state, call, &cdr);
     cdrs::charge(state, |_| cdr);
-    let kind = state.account(call.account).expect("accounts are never removed").kind;
+    let kind = state.known_account(call.account).kind;
     let content = match (order, case.subject) {
         (Some(order), Subject::Payment(_)) => SmsContent::ReversedExternal { order, amount, kind },
         (Some(order), _) => SmsContent::RefundedExternal { order, amount, kind },

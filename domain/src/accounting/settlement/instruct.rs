@@ -124,9 +124,13 @@ pub(crate) fn instruct_payouts(state: &mut State, command: &InstructPayouts) -> 
 }
 
 fn check_payout(state: &State, row: &Settlement) -> Result<Permit, Refusal> {
+    let wallet;
     let (payer, payee) = match &row.counterparty {
         // A claimed balance is its owner's until it leaves, so a later freeze stops it too.
-        Counterparty::Owner(wallet) => (Party::of_account(state, *wallet), Party::of_account(state, *wallet)),
+        Counterparty::Owner(id) => {
+            wallet = state.known_account(*id);
+            (Party::Account(&wallet), Party::Account(&wallet))
+        }
         other => (Party::Other, Party::of_counterparty(other)),
     };
     let request = MovementRequest { kind: MovementKind::Payout, payer, payee, amount: row.payout };

@@ -146,10 +146,8 @@ fn change_sim(state: &mut State, msisdn: Msisdn, sequence: u64) {
     expire_sms_codes(state, msisdn);
     payment_codes::issue::expire_codes_of(state, msisdn);
     line_changes::change_sim(state, msisdn);
-    if let Some(subscriber) = state.accounts.subscribers.get_mut(&msisdn) {
-        // Sessions, and bills without a password, are valid for one version.
-        subscriber.credential.version += 1;
-    }
+    // Sessions, and bills without a password, are valid for one version.
+    state.accounts.subscribers.update(&msisdn, |subscriber| subscriber.credential.version += 1);
 }
 
 fn terminate(state: &mut State, msisdn: Msisdn, sequence: u64) {
@@ -196,11 +194,11 @@ fn change_number(state: &mut State, old: Msisdn, new: Msisdn, sequence: u64) {
     line.earlier_numbers = earlier;
     line.sim_is_new_until = line.sim_is_new_until.max(sim_is_new_until);
     for account in accounts {
-        state.accounts.by_id.get_mut(&account).expect("an account is never removed").msisdn = new;
+        state.accounts.update(account, |row| row.msisdn = new);
     }
     binding::move_active_bindings(state, old, new);
     let code = subscriber.customer_code;
-    state.accounts.subscribers.insert(new, subscriber);
+    state.accounts.subscribers.insert(new, &subscriber);
     default_account::replace_if_closed(state, new);
     step_up::hooks::leave_number(state, old, Some(new));
     persons::rows::on_number_changed(state, code, old, new);
@@ -264,7 +262,7 @@ fn close(state: &mut State, id: AccountId) {
     if state.account(id).is_some_and(|account| account.status != AccountStatus::Closed) {
         freeze_account::clear_freeze(state, id);
         state.accounts.back_office_freezes.remove(&id);
-        state.accounts.by_id.get_mut(&id).expect("just found").status = AccountStatus::Closed;
+        state.accounts.update(id, |row| row.status = AccountStatus::Closed);
         movement::record_change(state, id, AccountChange::Closed);
         movement::schedule_sweep(state, id, state.now);
     }
@@ -287,9 +285,10 @@ fn create_closed_wallet(state: &mut State, owner: &Subscriber) -> AccountId {
         used_day: state.now.business_day(),
         open_orders: 0,
         opened_at: state.now,
+        accepted_agreement: None,
         last_record: None,
     };
-    state.accounts.by_id.insert(id, account);
+    state.accounts.by_id.insert(id, &account);
     movement::record_change(state, id, AccountChange::Closed);
     id
 }

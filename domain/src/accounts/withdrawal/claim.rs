@@ -63,8 +63,8 @@ impl StaffCommand for ClaimBalance {
 pub(crate) fn claim_balance(state: &mut State, command: &ClaimBalance) -> Result<Outcome, Refusal> {
     command.amount.check_request()?;
     let wallet = state.account(command.account).ok_or(Refusal::AccountNotFound)?;
-    let destination = destination_of(state, wallet, &command.payee)?;
-    payout::check(state, wallet, destination, command.amount, WithdrawalProof::Checker)?.execute(state);
+    let destination = destination_of(state, &wallet, &command.payee)?;
+    payout::check(state, &wallet, destination, command.amount, WithdrawalProof::Checker)?.execute(state);
     Ok(Outcome::Done)
 }
 

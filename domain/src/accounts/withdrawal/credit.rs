@@ -79,7 +79,7 @@ pub(crate) fn set_status(state: &mut State, id: WithdrawalId, status: Withdrawal
     row.status = status;
     let row = row.clone();
     state.entry.digest.feed(&row);
-    let kind = state.account(row.destination).expect("an account is never removed").kind;
+    let kind = state.known_account(row.destination).kind;
     let customer = state.customer_of(row.wallet).expect("a wallet has an owner");
     let tables = &mut state.accounts.withdrawals;
     if tables.newest.get(&row.wallet).is_none_or(|newest| newest.id <= id) {

@@ -66,11 +66,16 @@ pub(crate) fn check(
     amount: Money,
     proof: WithdrawalProof,
 ) -> Result<Payout, Refusal> {
+    let account;
     let (kind, payee) = match destination {
-        Destination::External(id) => (MovementKind::Withdrawal, Party::of_account(state, id)),
+        Destination::External(id) => {
+            account = state.known_account(id);
+            (MovementKind::Withdrawal, Party::Account(&account))
+        }
         Destination::Bank(_) => (MovementKind::Withdrawal, Party::Account(wallet)),
         Destination::Wallet(id) if proof == WithdrawalProof::Checker => {
-            (MovementKind::Claim, Party::of_account(state, id))
+            account = state.known_account(id);
+            (MovementKind::Claim, Party::Account(&account))
         }
         Destination::Wallet(_) | Destination::Agent(_) => (MovementKind::CounterPayout, Party::Other),
     };
@@ -131,7 +136,7 @@ impl Payout {
             Destination::External(destination) => self.start_credit(state, destination),
             Destination::Bank(ref account) => self.start_settlement(state, account),
             Destination::Wallet(destination) => {
-                let owner = state.account(destination).expect("an account is never removed").msisdn;
+                let owner = state.known_account(destination).msisdn;
                 self.debit(state, LedgerAccount::Wallet(destination), Some(owner));
                 let balance =
                     movement::credit_from_wallet(state, destination, amount, PostingReason::PayOut(wallet), msisdn);
@@ -177,7 +182,7 @@ impl Payout {
 
     fn start_credit(&self, state: &mut State, destination: AccountId) {
         let &Self { permit, wallet, amount, proof, counted, .. } = self;
-        let msisdn = state.account(destination).expect("an account is never removed").msisdn;
+        let msisdn = state.known_account(destination).msisdn;
         let rail = state.link(destination).expect("an external account has a funding source").source.rail();
         let id: WithdrawalId = state.ids.issue(state.now, state.province);
         let status = WithdrawalStatus::Paying;

@@ -45,7 +45,7 @@ pub(crate) fn withdraw(state: &mut State, command: &Withdraw) -> Result<Outcome,
         return Err(Refusal::IdentityRequired);
     }
     let (card, last_four) = bound_card(state, msisdn).ok_or(Refusal::NoBankAccount)?;
-    let payout = payout::check(state, wallet, Destination::External(card), amount, WithdrawalProof::StepUp)?;
+    let payout = payout::check(state, &wallet, Destination::External(card), amount, WithdrawalProof::StepUp)?;
     if state.has_new_sim(msisdn) {
         return Err(Refusal::SimTooNew);
     }

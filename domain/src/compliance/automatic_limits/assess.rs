@@ -44,9 +44,8 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer) {
     let policy = state.compliance.policy.automatic_limits.clone();
     let (page, subscribers) = (usize::from(policy.subscribers_per_second), &state.accounts.subscribers);
     let from = state.compliance.automatic_limits.scan.and_then(|scan| scan.from);
-    let rows =
-        from.or(subscribers.first().map(|(first, _)| *first)).into_iter().flat_map(|from| subscribers.iter_from(from));
-    let numbers: Vec<Msisdn> = rows.map(|(msisdn, _)| *msisdn).take(page + 1).collect();
+    let rows = from.or(subscribers.first_key()).into_iter().flat_map(|from| subscribers.keys_from(from));
+    let numbers: Vec<Msisdn> = rows.take(page + 1).collect();
     let mut sent = 0;
     for (done, msisdn) in numbers.into_iter().enumerate() {
         if done == page || sent == policy.sms_per_second {
@@ -77,21 +76,23 @@ fn assess(state: &mut State, msisdn: Msisdn) -> Option<(u8, LimitReason)> {
     let (policy, today) = (state.compliance.policy.automatic_limits.clone(), state.now.business_day());
     let cases_since = LogTime(state.now.0.saturating_sub(u64::from(policy.case_days) * DAY_MS));
     let confirmed_cases = state.confirmed_cases_since(msisdn, cases_since);
-    let history = hooks::history_mut(state, msisdn)?;
-    let old = history.assessment;
-    let new = policy.is_applied().then(|| {
-        let facts = ScoreFacts {
-            months: full_months(history.opened, today),
-            purchases: history.purchases.iter().fold(0_u32, |sum, (_, count)| sum.saturating_add(*count)),
-            locked_days: history.locks.len() as u32,
-            confirmed_cases,
-        };
-        let score = policy.score(&facts);
-        let grade = policy.grade(score);
-        let percent = policy.grade_percent[grade as usize];
-        Assessment { day: today, facts, score, grade, percent, reason: reason(&policy, old, &facts, percent) }
-    });
-    history.assessment = new;
+    let (old, new) = hooks::update_history(state, msisdn, |history| {
+        let old = history.assessment;
+        let new = policy.is_applied().then(|| {
+            let facts = ScoreFacts {
+                months: full_months(history.opened, today),
+                purchases: history.purchases.iter().fold(0_u32, |sum, (_, count)| sum.saturating_add(*count)),
+                locked_days: history.locks.len() as u32,
+                confirmed_cases,
+            };
+            let score = policy.score(&facts);
+            let grade = policy.grade(score);
+            let percent = policy.grade_percent[grade as usize];
+            Assessment { day: today, facts, score, grade, percent, reason: reason(&policy, old, &facts, percent) }
+        });
+        history.assessment = new;
+        (old, new)
+    })?;
     state.entry.digest.feed(&(msisdn, new));
     let rows = &mut state.compliance.automatic_limits;
     if let Some(old) = old {
@@ -142,7 +143,7 @@ fn reason(policy: &AutomaticLimitPolicy, old: Option<Assessment>, facts: &ScoreF
 fn send_sms(state: &mut State, msisdn: Msisdn, percent: u8, reason: LimitReason) -> bool {
     let account = state.select_account(msisdn, AccountSelector::Default);
     let Some(account) = account.filter(|account| account.status != AccountStatus::Closed) else { return false };
-    let sms = AutomaticLimitSms { percent, reason, kind: account.kind, daily: state.limits_of(account).1 };
+    let sms = AutomaticLimitSms { percent, reason, kind: account.kind, daily: state.limits_of(&account).1 };
     notify::notify(state, msisdn, SmsContent::AutomaticLimit(sms));
     true
 }

@@ -13,7 +13,7 @@ pub(crate) fn check_automatic_limits(state: &State) -> Result<(), String> {
             && history.locks.is_sorted_by(|one, next| one < next);
         // The window, today, and a hold from before the window that has just been captured.
         let is_bounded = history.purchases.len().max(history.locks.len()) <= usize::from(WINDOW_DAYS_MAX) + 2;
-        if !is_ordered || !is_bounded || state.subscriber(*msisdn).is_none() {
+        if !is_ordered || !is_bounded || state.subscriber(msisdn).is_none() {
             return Err(format!("the history of {} is unordered, too long, or has no subscriber", msisdn.masked()));
         }
         if let Some(assessment) = history.assessment {

@@ -21,20 +21,24 @@ pub(crate) fn check_amount(state: &State, account: &Account, amount: Money) -> R
     }
 }
 
-/// Returns a subscriber's history without its expired counts, creating it if needed.
-pub(super) fn history_mut(state: &mut State, msisdn: Msisdn) -> Option<&mut History> {
-    let accounts = state.subscriber(msisdn)?.accounts.into_iter().flatten();
-    // Ids ascend with time, so the lowest is that of the oldest account.
-    let first = accounts.min()?;
-    if state.compliance.automatic_limits.histories.get(&msisdn).is_none() {
+/// Changes a subscriber's history, which is created if needed and has no expired counts. Returns `None` for a number
+/// without a subscriber.
+pub(super) fn update_history<R>(
+    state: &mut State,
+    msisdn: Msisdn,
+    change: impl FnOnce(&mut History) -> R,
+) -> Option<R> {
+    let new = || {
+        // Ids ascend with time, so the lowest is that of the oldest account.
+        let first = state.subscriber(msisdn)?.accounts.into_iter().flatten().min()?;
         let opened = state.account(first)?.opened_at.business_day();
-        let history = History { opened, purchases: Vec::new(), locks: Vec::new(), assessment: None };
-        state.compliance.automatic_limits.histories.insert(msisdn, history);
-    }
-    let start = state.compliance.policy.automatic_limits.window_start(state.now.business_day());
-    let history = state.compliance.automatic_limits.histories.get_mut(&msisdn)?;
-    history.prune(start);
-    Some(history)
+        Some(History { opened, purchases: Vec::new(), locks: Vec::new(), assessment: None })
+    };
+    let mut history = state.compliance.automatic_limits.histories.get(&msisdn).or_else(new)?;
+    history.prune(state.compliance.policy.automatic_limits.window_start(state.now.business_day()));
+    let result = change(&mut history);
+    state.compliance.automatic_limits.histories.insert(msisdn, &history);
+    Some(result)
 }
 
 /// Counts a payment that has been captured.
@@ -65,12 +69,13 @@ fn add_purchases(state: &mut State, id: PaymentId, change: i32) -> Option<()> {
     let payment = state.payment(id).filter(|payment| payment.amount.is_positive())?;
     let account = payment.account.filter(|account| state.former_owner_of(*account).is_none())?;
     let (msisdn, day) = (state.account(account)?.msisdn, payment.day);
-    let purchases = &mut history_mut(state, msisdn)?.purchases;
-    match purchases.binary_search_by_key(&day, |(day, _)| *day) {
-        Ok(at) => purchases[at].1 = purchases[at].1.saturating_add_signed(change),
-        Err(at) if change > 0 => purchases.insert(at, (day, 1)),
-        Err(_) => {}
-    }
+    update_history(state, msisdn, |History { purchases, .. }| {
+        match purchases.binary_search_by_key(&day, |(day, _)| *day) {
+            Ok(at) => purchases[at].1 = purchases[at].1.saturating_add_signed(change),
+            Err(at) if change > 0 => purchases.insert(at, (day, 1)),
+            Err(_) => {}
+        }
+    })?;
     state.entry.digest.feed(&(msisdn, day, i64::from(change)));
     Some(())
 }
@@ -78,11 +83,12 @@ fn add_purchases(state: &mut State, id: PaymentId, change: i32) -> Option<()> {
 /// Counts today as a day with a locked password.
 pub(crate) fn count_lock(state: &mut State, msisdn: Msisdn) {
     let today = state.now.business_day();
-    if state.compliance.policy.automatic_limits.enabled
-        && let Some(history) = history_mut(state, msisdn)
-        && history.locks.last() != Some(&today)
-    {
-        history.locks.push(today);
+    if state.compliance.policy.automatic_limits.enabled {
+        update_history(state, msisdn, |history| {
+            if history.locks.last() != Some(&today) {
+                history.locks.push(today);
+            }
+        });
     }
 }
 
@@ -93,7 +99,7 @@ pub(crate) fn leave_number(state: &mut State, old: Msisdn, new: Option<Msisdn>) 
         None => rows.remove(old),
         Some(new) => {
             if let Some(history) = rows.histories.remove(&old) {
-                rows.histories.insert(new, history);
+                rows.histories.insert(new, &history);
             }
         }
     }

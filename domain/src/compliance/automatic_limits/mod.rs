@@ -14,9 +14,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::Msisdn;
 use crate::base::named_enum::named_enum;
+use crate::base::packed_table::PackedTable;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
-use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 
 /// Maximum number of days over which purchases and password locks are counted.
@@ -190,7 +190,7 @@ pub struct LimitScan {
 /// The histories of the subscribers, and the progress of their grading.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct AutomaticLimitRows {
-    histories: Table<Msisdn, History, 32>,
+    histories: PackedTable<Msisdn, History>,
     /// The number of assessments, indexed by [`LimitGrade`].
     by_grade: [u64; 4],
     /// `None` while the rule is off and no history is left.

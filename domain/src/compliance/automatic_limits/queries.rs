@@ -9,11 +9,11 @@ use crate::state::State;
 impl State {
     /// Returns the assessment that limits a subscriber, or `None` if the rule is off or has not graded the subscriber.
     #[must_use]
-    pub fn limit_assessment(&self, msisdn: Msisdn) -> Option<&Assessment> {
+    pub fn limit_assessment(&self, msisdn: Msisdn) -> Option<Assessment> {
         if !self.compliance.policy.automatic_limits.is_applied() {
             return None;
         }
-        self.compliance.automatic_limits.histories.get(&msisdn)?.assessment.as_ref()
+        self.compliance.automatic_limits.histories.get(&msisdn)?.assessment
     }
 
     /// Returns the automatic daily limit of a subscriber's account of this kind, in fen, rounded down.

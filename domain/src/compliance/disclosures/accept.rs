@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{AccountId, Msisdn};
 use crate::base::refusal::Refusal;
-use crate::compliance::disclosures::{Acceptance, AgreementStatus};
+use crate::compliance::disclosures::{Acceptance, AgreementStatus, ServiceAgreement};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 
@@ -31,21 +31,19 @@ pub(crate) fn accept(state: &mut State, command: &AcceptServiceAgreement) -> Res
     if !is_offered || agreement.sha256 != command.sha256 {
         return Err(Refusal::ServiceAgreementChanged);
     }
+    let row = Acceptance { at: state.now, at_opening: false };
     for account in accounts.into_iter().flatten() {
-        record(state, account, (command.version, command.sha256), false);
+        state.entry.digest.feed(&(account, command.version, command.sha256));
+        if state.known_account(account).accepted_agreement != Some(command.version) {
+            state.compliance.disclosures.acceptances.get_or_insert_with((account, command.version), || row);
+        }
     }
     Ok(Outcome::Done)
 }
 
 /// Records that the owner of a new account has accepted the active version.
 pub(crate) fn on_account_opened(state: &mut State, account: AccountId) {
-    let agreement = state.active_agreement();
-    let accepted = (agreement.version, agreement.sha256);
-    record(state, account, accepted, true);
-}
-
-fn record(state: &mut State, account: AccountId, (version, sha256): (u16, [u8; 32]), at_opening: bool) {
-    let row = Acceptance { at: state.now, at_opening };
+    let &ServiceAgreement { version, sha256, .. } = state.active_agreement();
     state.entry.digest.feed(&(account, version, sha256));
-    state.compliance.disclosures.acceptances.get_or_insert_with((account, version), || row);
+    state.accounts.update(account, |row| row.accepted_agreement = Some(version));
 }

@@ -122,7 +122,8 @@ pub(crate) struct Notices {
 pub(crate) struct DisclosureRows {
     /// The versions from 2 on.
     published: Table<u16, Arc<ServiceAgreement>, 16>,
-    /// Keyed by account, so that an acceptance follows a wallet to a new number and stays with a former owner.
+    /// Those in sessions; the one at an opening is in the account. Keyed by account, so
+    ///  that an acceptance follows a wallet to a new number and stays with a former owner.
     acceptances: Table<(AccountId, u16), Acceptance, 128>,
     /// Set while subscribers remain to be told. It has one timer.
     notices: Option<Notices>,

@@ -40,15 +40,14 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer) {
     if unsent >= UNSENT_MAX || state.service_policy().in_service_hours(state.now) > state.now {
         return schedule(state, state.now.plus_ms(PAGE_INTERVAL_MS));
     }
-    let rest = state.accounts.subscribers.iter_from(after.unwrap_or(Msisdn::PLACEHOLDER));
-    let numbers: Vec<Msisdn> =
-        rest.map(|(msisdn, _)| *msisdn).filter(|msisdn| Some(*msisdn) > after).take(PAGE).collect();
+    let rest = state.accounts.subscribers.keys_from(after.unwrap_or(Msisdn::PLACEHOLDER));
+    let numbers: Vec<Msisdn> = rest.filter(|msisdn| Some(*msisdn) > after).take(PAGE).collect();
     let mut page = None;
     for &to in &numbers {
         // The default account is closed only if all others are.
         let default = state.select_account(to, AccountSelector::Default);
         let is_open = default.is_some_and(|account| account.status != AccountStatus::Closed);
-        if is_open && let Some(&Subscriber { language, .. }) = state.subscriber(to) {
+        if is_open && let Some(Subscriber { language, .. }) = state.subscriber(to) {
             let id =
                 state.add_effect(Effect::Sms { to, language, content: SmsContent::AgreementAnnounced { first_day } });
             page = Some((page.map_or(id, |(first, _)| first), id));

@@ -63,7 +63,12 @@ impl State {
     /// Returns the versions that were accepted for an account, oldest first.
     pub fn acceptances_for(&self, account: AccountId) -> impl Iterator<Item = (u16, Acceptance)> {
         let rows = self.compliance.disclosures.acceptances.iter_from((account, 0));
-        rows.take_while(move |((of, _), _)| *of == account).map(|((_, version), row)| (*version, *row))
+        let at_opening = self
+            .account(account)
+            .and_then(|row| Some((row.accepted_agreement?, Acceptance { at: row.opened_at, at_opening: true })));
+        let in_sessions =
+            rows.take_while(move |((of, _), _)| *of == account).map(|((_, version), row)| (*version, *row));
+        at_opening.into_iter().chain(in_sessions)
     }
 
     /// Returns the first acceptance of each version for the newest accounts of a number's current owner.

@@ -36,7 +36,7 @@ pub(crate) fn check_persons(state: &State) -> Result<(), String> {
     for (msisdn, subscriber) in state.accounts.subscribers.iter() {
         let code = subscriber.customer_code;
         match rows.by_code.get(&code) {
-            Some(person) if person.numbers.contains(msisdn) => {}
+            Some(person) if person.numbers.contains(&msisdn) => {}
             Some(_) => return Err(format!("the person {code} lacks a number that has the same code")),
             None => {
                 unverified += 1;

@@ -47,7 +47,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer) {
     if unsent >= UNSENT_MAX || state.service_policy().in_service_hours(state.now) > state.now {
         return schedule(state, lowering, soon);
     }
-    let rest = state.accounts.subscribers.iter_from(lowering.next).map(|(msisdn, _)| *msisdn);
+    let rest = state.accounts.subscribers.keys_from(lowering.next);
     let numbers: Vec<Msisdn> = rest.take(PAGE + 1).collect();
     let first = next_effect(state);
     for (at, msisdn) in numbers.into_iter().enumerate() {

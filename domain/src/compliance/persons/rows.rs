@@ -114,8 +114,9 @@ fn erase(state: &mut State, person: &Person) {
     state.compliance.persons.spending.remove(&person.code);
     let tier = person.tier().min(state.compliance.policy.persons.starting_tier);
     for &msisdn in &person.numbers {
-        let Some(subscriber) = state.accounts.subscribers.get_mut(&msisdn) else { continue };
-        subscriber.tier = tier;
+        let Some(()) = state.accounts.subscribers.update(&msisdn, |subscriber| subscriber.tier = tier) else {
+            continue;
+        };
         state.compliance.persons.unverified += 1;
         let code = issue_code(state);
         set_code(state, msisdn, code);
@@ -130,8 +131,7 @@ pub(crate) fn issue_code(state: &mut State) -> CustomerCode {
 
 /// Gives a subscriber another customer code. The withdrawals follow, because their limit is summed by that code.
 pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
-    let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
-    let old = std::mem::replace(&mut subscriber.customer_code, code);
+    let old = state.accounts.update_subscriber(msisdn, |row| std::mem::replace(&mut row.customer_code, code));
     blocklist::hooks::follow_code(state, old, code);
     let accounts = &state.accounts.by_id;
     state
@@ -142,9 +142,9 @@ pub(super) fn set_code(state: &mut State, msisdn: Msisdn, code: CustomerCode) {
 
 /// Sets and records one subscriber's tier, and retries the prizes and the sweep that awaited a higher one.
 pub(crate) fn set_tier(state: &mut State, msisdn: Msisdn, tier: Tier) {
-    let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found the subscriber");
-    let before = std::mem::replace(&mut subscriber.tier, tier);
-    let newest = subscriber.accounts.into_iter().flatten().max().expect("a subscriber has had an account");
+    let replace_tier = |row: &mut Subscriber| (std::mem::replace(&mut row.tier, tier), row.accounts);
+    let (before, accounts) = state.accounts.update_subscriber(msisdn, replace_tier);
+    let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
     let change = AccountChange::TierRecorded { tier, checked_by: state.entry.actor_name() };
     movement::record_change(state, newest, change);
     if before != tier {
@@ -168,7 +168,7 @@ pub(crate) fn on_limits_chosen(state: &mut State, id: AccountId, per_payment: Op
 /// Raises the limits that a verified subscriber has never chosen to the tier's maximums, and sends them by SMS. A lower
 /// tier changes no limit, because its maximums apply to every debit.
 pub(crate) fn raise_default_limits(state: &mut State, msisdn: Msisdn) {
-    let Some(&Subscriber { tier, accounts, .. }) = state.subscriber(msisdn) else { return };
+    let Some(Subscriber { tier, accounts, .. }) = state.subscriber(msisdn) else { return };
     for id in accounts.into_iter().flatten() {
         let Some(account) = state.account(id).filter(|row| row.status != AccountStatus::Closed) else { continue };
         let (kind, before) = (account.kind, (account.per_payment_limit, account.daily_limit));
@@ -178,8 +178,7 @@ pub(crate) fn raise_default_limits(state: &mut State, msisdn: Msisdn) {
         let per_payment = if chosen.0 { before.0 } else { before.0.max(maximums.per_payment.min(daily)) };
         let limits = (per_payment, daily);
         if limits != before {
-            let account = state.accounts.by_id.get_mut(&id).expect("just found");
-            (account.per_payment_limit, account.daily_limit) = limits;
+            state.accounts.update(id, |account| (account.per_payment_limit, account.daily_limit) = limits);
             movement::record_change(state, id, AccountChange::Changed { password: false, limits });
             let limits = (per_payment, state.automatic_limit(msisdn, kind).map_or(daily, |max| max.min(daily)));
             notify(state, msisdn, SmsContent::AccountChanged { kind, password: false, limits });

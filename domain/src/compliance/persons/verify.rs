@@ -181,7 +181,7 @@ pub(crate) fn adopt_identity(state: &mut State, msisdn: Msisdn, identity: &Ident
             state.compliance.persons.spending.update(&person.code, |spending| spending.lapse = lapse);
         }
     }
-    state.accounts.subscribers.get_mut(&msisdn).expect("the caller has registered it").tier = person.tier();
+    state.accounts.update_subscriber(msisdn, |row| row.tier = person.tier());
     rows::store(state, person);
 }
 

@@ -40,9 +40,9 @@ pub(crate) fn issue_code(state: &mut State, command: &IssuePasswordFreeCode) -> 
     let msisdn = row.msisdn;
     password_check::check_unlocked(state, msisdn, true)?;
     state.password_free_until(msisdn, session, state.now).ok_or(Refusal::PasswordNeeded)?;
-    issue::check_account(state, row)?;
+    issue::check_account(state, &row)?;
     let left = state.allowance_left(msisdn, Allowance::PasswordFree, state.now.business_day());
-    let amount = left.min(state.compliance.policy.tills.password_free_per_payment).min(state.limits_of(row).0);
+    let amount = left.min(state.compliance.policy.tills.password_free_per_payment).min(state.limits_of(&row).0);
     if !amount.is_positive() {
         return Err(Refusal::PasswordFreeLimitExceeded);
     }

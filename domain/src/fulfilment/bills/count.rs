@@ -78,7 +78,6 @@ pub(crate) fn uncount_bill(state: &mut State, id: PaymentId, amount: Money) {
 /// Counts a debit towards the bill limits, if it is for a bill.
 pub(crate) fn count_if_bill(state: &mut State, debit: &Debit) {
     if let Some(bill) = debit.payer.bill {
-        let kind = state.accounts.by_id.at(debit.payer.account).kind;
-        count_bill(state, debit.payment, (debit.msisdn, kind), bill, debit.amount);
+        count_bill(state, debit.payment, (debit.msisdn, debit.payer.kind), bill, debit.amount);
     }
 }

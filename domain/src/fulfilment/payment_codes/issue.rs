@@ -22,7 +22,7 @@ pub(crate) fn issue_code(state: &mut State, command: &IssueCode) -> Result<Outco
     amount.check_request()?;
     let msisdn = password_check::owner_of(state, account, password_check)?;
     let row = state.account(account).expect("just found");
-    check_account(state, row)?;
+    check_account(state, &row)?;
     let tier = state.subscriber(msisdn).expect("an account belongs to a subscriber").tier;
     if amount > row.per_payment_limit.min(state.policy.limits(row.kind, tier).per_payment) {
         return Err(Refusal::PerPaymentLimitExceeded);

@@ -50,8 +50,8 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     let rail = state.link(bank.id).ok_or(Refusal::AccountKindUnsupported)?.source.rail();
     let permit = MovementRequest {
         kind: MovementKind::CardTopUp,
-        payer: Party::Account(bank),
-        payee: Party::Account(account),
+        payer: Party::Account(&bank),
+        payee: Party::Account(&account),
         amount,
     }
     .check(state)?;
@@ -80,9 +80,9 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     state.entry.digest.feed(&row);
     state.rails.bank_top_ups.open.insert((id, top_up), ());
     state.rails.bank_top_ups.rows.insert(top_up, row);
-    state.accounts.by_id.get_mut(&bank).expect("just found").count_use(amount, today);
+    state.accounts.update(bank, |row| row.count_use(amount, today));
     for account in [id, bank] {
-        state.accounts.by_id.get_mut(&account).expect("just found").open_orders += 1;
+        state.accounts.update(account, |row| row.open_orders += 1);
     }
     blocklist::hooks::alert_account(state, bank);
     let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Debit };

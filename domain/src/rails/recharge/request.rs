@@ -113,7 +113,7 @@ pub(crate) fn top_up_by_card(
     rows.open.insert((id, top_up), ());
     rows.rows.insert(top_up, row);
     // Count the top-up as an open order, so that the account cannot be closed before the credit.
-    state.accounts.by_id.get_mut(&id).expect("just found").open_orders += 1;
+    state.accounts.update(id, |row| row.open_orders += 1);
     rails::calls::add_call(state, Permit::INQUIRY, RAIL, CallStep::Hold, Subject::Recharge(top_up), Money::ZERO, None);
     Ok(Outcome::TopUpAccepted(top_up))
 }
@@ -208,7 +208,7 @@ fn check_creditable(state: &State, id: TopUpId) -> Result<Permit, Refusal> {
     MovementRequest {
         kind: MovementKind::TopUp,
         payer: Party::Other,
-        payee: Party::of_account(state, row.account),
+        payee: Party::Account(&state.known_account(row.account)),
         amount: row.amount,
     }
     .check(state)
@@ -242,8 +242,7 @@ fn refuse_recharge(state: &mut State, id: TopUpId, refusal: Refusal) {
     let msisdn = row.msisdn;
     let by_owner = row.by_owner;
     mutant!(RechargeCreditedBeforeUse if row.status.is_final(), return);
-    let wallet = state.accounts.by_id.get_mut(&account).expect("an account is never removed");
-    wallet.open_orders = wallet.open_orders.checked_sub(1).expect("every open top-up was counted");
+    rails::payment_calls::decrement_open_orders(state, account);
     finish_recharge(state, id, RechargeStatus::Refused(refusal));
     free_card(state, id);
     let locked = refusal == Refusal::RechargeCardUnknown && count_wrong_pin(state, msisdn, by_owner);

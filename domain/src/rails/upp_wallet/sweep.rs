@@ -44,7 +44,7 @@ impl State {
 /// Sweeps a wallet's available balance to the UPP when its timer fires.
 pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     state.timers.remove(&timer);
-    let row = state.account(account).expect("an account is never removed");
+    let row = state.known_account(account);
     let msisdn = row.msisdn;
     // A charged-back top-up waits without delaying other money.
     let free = row.available - charged_back_top_ups(state, account);
@@ -54,14 +54,14 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     }
     let checked = match state.former_owner_of(account) {
         Some(_) => Ok(Permit::CONSOLIDATION),
-        None => MovementRequest { kind: MovementKind::Sweep, payer: Party::Account(row), payee: Party::Other, amount }
+        None => MovementRequest { kind: MovementKind::Sweep, payer: Party::Account(&row), payee: Party::Other, amount }
             .check(state),
     };
     let permit = match checked {
         Ok(permit) => permit,
         Err(refusal) => return wait(state, account, refusal),
     };
-    let facts = DebitFacts::of_sweep(row, amount);
+    let facts = DebitFacts::of_sweep(&row, amount);
     if row.available > amount {
         movement::schedule_sweep(state, account, state.now);
     }

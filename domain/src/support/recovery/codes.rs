@@ -136,12 +136,14 @@ fn count_wrong_code(state: &mut State, msisdn: Msisdn) {
 fn set_password(state: &mut State, msisdn: Msisdn, verifier: &PasswordVerifier) {
     let restricted_until = restrict(state, msisdn);
     payment_codes::issue::expire_codes_of(state, msisdn);
-    let subscriber = state.accounts.subscribers.get_mut(&msisdn).expect("only a subscriber has a code");
-    subscriber.credential.version += 1;
-    subscriber.credential.verifier = verifier.clone();
-    subscriber.credential.has_unproven_number = false;
-    let newest = subscriber.accounts.into_iter().flatten().max().expect("a subscriber has had an account");
-    let account = state.account(newest).expect("an account is never removed");
+    let accounts = state.accounts.update_subscriber(msisdn, |subscriber| {
+        subscriber.credential.version += 1;
+        subscriber.credential.verifier = verifier.clone();
+        subscriber.credential.has_unproven_number = false;
+        subscriber.accounts
+    });
+    let newest = accounts.into_iter().flatten().max().expect("a subscriber has had an account");
+    let account = state.known_account(newest);
     let limits = (account.per_payment_limit, account.daily_limit);
     movement::record_change(state, newest, AccountChange::Changed { password: true, limits });
     let payment_max = state.support.policy.reset_payment_max;
@@ -166,14 +168,16 @@ pub(super) fn unlock(state: &mut State, msisdn: Msisdn) -> Result<(), Refusal> {
 /// Ends the password's lock and restricts payments. Returns the end of the restriction.
 fn restrict(state: &mut State, msisdn: Msisdn) -> LogTime {
     let until = state.now.plus_ms(state.support.policy.reset_restriction_ms);
-    let credential = &mut state.accounts.subscribers.get_mut(&msisdn).expect("the caller has found it").credential;
-    // A second reset must not renew the allowance.
-    if credential.restricted_until <= state.now {
-        credential.spent_while_restricted = Money::ZERO;
-    }
-    (credential.failures, credential.locked_until) = (0, LogTime(0));
-    credential.owner_failures = 0;
-    credential.restricted_until = credential.restricted_until.max(until);
-    state.entry.digest.feed(&(msisdn, credential.restricted_until));
-    credential.restricted_until
+    state.accounts.update_subscriber(msisdn, |subscriber| {
+        let credential = &mut subscriber.credential;
+        // A second reset must not renew the allowance.
+        if credential.restricted_until <= state.now {
+            credential.spent_while_restricted = Money::ZERO;
+        }
+        (credential.failures, credential.locked_until) = (0, LogTime(0));
+        credential.owner_failures = 0;
+        credential.restricted_until = credential.restricted_until.max(until);
+        state.entry.digest.feed(&(msisdn, credential.restricted_until));
+        credential.restricted_until
+    })
 }

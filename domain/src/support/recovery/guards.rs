@@ -61,9 +61,11 @@ pub(crate) fn uncount_debit(state: &mut State, msisdn: Msisdn, amount: Money, at
 
 fn add_spending(state: &mut State, msisdn: Msisdn, amount: Money) {
     if is_restricted(state, msisdn) {
-        let credential = &mut state.accounts.subscribers.get_mut(&msisdn).expect("just found").credential;
-        credential.spent_while_restricted = (credential.spent_while_restricted + amount).max(Money::ZERO);
-        state.entry.digest.feed(&(msisdn, credential.spent_while_restricted));
+        state.accounts.update_subscriber(msisdn, |subscriber| {
+            let credential = &mut subscriber.credential;
+            credential.spent_while_restricted = (credential.spent_while_restricted + amount).max(Money::ZERO);
+            state.entry.digest.feed(&(msisdn, credential.spent_while_restricted));
+        });
     }
 }
 

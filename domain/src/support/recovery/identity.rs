@@ -82,7 +82,7 @@ pub(crate) fn case_with_proof(state: &State, permission: Permission, about: &str
 ///
 /// # Errors
 /// Those of [`home_check::check_home_is_here`], then [`Refusal::AccountNotFound`].
-pub(super) fn subscriber_at_home(state: &State, msisdn: Msisdn) -> Result<&Subscriber, Refusal> {
+pub(super) fn subscriber_at_home(state: &State, msisdn: Msisdn) -> Result<Subscriber, Refusal> {
     home_check::check_home_is_here(state, msisdn)?;
     state.subscriber(msisdn).ok_or(Refusal::AccountNotFound)
 }

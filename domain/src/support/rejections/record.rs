@@ -143,7 +143,7 @@ fn store(state: &mut State, mut row: Rejection, selector: AccountSelector, check
         let entry = of_sp.or_else(|| state.account_block(account?.id, Flow::Debit));
         row.blocklist_entry = entry.map(|entry| entry.number);
     }
-    if let Some((limit, used)) = account.and_then(|account| exceeded_limit(state, account, &row, checked)) {
+    if let Some((limit, used)) = account.and_then(|account| exceeded_limit(state, &account, &row, checked)) {
         (row.limit, row.used) = (Some(limit), used);
     }
     row.limit_table = limit_table(state, &row, checked);

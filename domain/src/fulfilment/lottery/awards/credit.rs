@@ -234,7 +234,7 @@ fn select_destination(state: &State, prize: &Prize) -> Destination {
         let checked = MovementRequest {
             kind: MovementKind::Prize,
             payer: Party::Other,
-            payee: Party::Account(account),
+            payee: Party::Account(&account),
             amount: prize.amount,
         }
         .check(state);
@@ -303,7 +303,7 @@ pub(crate) fn prize_is_paid(state: &mut State, id: AwardId, call: &Call) {
     let order = state.prize(id).expect("a prize is retained while it has calls").order;
     change_prize(state, id, |prize| prize.status = PrizeStatus::Paid(call.account));
     accounting::call_charged(state, call);
-    let kind = state.account(call.account).expect("an account is never removed").kind;
+    let kind = state.known_account(call.account).kind;
     sms::notify::notify_owner(state, call.account, SmsContent::AwardedExternal { order, amount: call.amount, kind });
 }
 
@@ -337,7 +337,7 @@ pub(crate) fn prize_not_credited(state: &mut State, id: AwardId, call: &Call) {
         return;
     }
     movement::post(state, Permit::COMPENSATION, reason, returning, LedgerAccount::AwardsWaiting, amount);
-    let kind = state.account(account).expect("an account is never removed").kind;
+    let kind = state.known_account(account).kind;
     state.lottery.awards.prizes.get_mut(&id).expect("a prize is retained until it is paid").declined[kind as usize] =
         true;
     requeue_prize(state, id);
