@@ -127,11 +127,11 @@ impl Export<'_> {
             let all = subscriber.accounts.into_iter().flatten().filter_map(|id| state.account(id));
             let open: Vec<_> = all.filter(|account| account.status != AccountStatus::Closed).collect();
             if !open.is_empty() {
-                self.write_subscriber(&mut subscribers, subscriber)?;
+                self.write_subscriber(&mut subscribers, &subscriber)?;
             }
             for account in open {
                 held += account.held;
-                self.write_account(&mut accounts, subscriber, account)?;
+                self.write_account(&mut accounts, &subscriber, &account)?;
             }
         }
         let mut sps = self.create(FileKind::Sps)?;

@@ -423,7 +423,7 @@ impl Fixture {
         }
     }
 
-    pub(crate) fn account(&self) -> &mpss_domain::Account {
+    pub(crate) fn account(&self) -> mpss_domain::Account {
         self.state.account(self.account).expect("it was opened")
     }
 

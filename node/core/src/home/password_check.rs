@@ -86,7 +86,7 @@ fn verify_and_rehash(
             Owner::Number(msisdn) => Some(msisdn),
             Owner::Account(account) => state.account(account).map(|account| account.msisdn),
         };
-        let subscriber = msisdn.and_then(|msisdn| state.subscriber(msisdn)).cloned();
+        let subscriber = msisdn.and_then(|msisdn| state.subscriber(msisdn));
         (msisdn.map_or_else(dummy_msisdn, |msisdn| state.password_number(msisdn)), subscriber)
     });
     let check = context.password_verifier.verify(msisdn, password, subscriber.as_ref())?;

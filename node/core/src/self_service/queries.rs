@@ -23,7 +23,7 @@ impl SelfService {
             let ids = state.subscriber(of).map(|subscriber| subscriber.accounts).unwrap_or_default();
             let accounts = ids.into_iter().flatten().filter_map(|id| state.account(id));
             let open = accounts.filter(|account| account.status != AccountStatus::Closed);
-            let open: Vec<_> = open.map(|account| (account.clone(), state.limits_of(account))).collect();
+            let open: Vec<_> = open.map(|account| (account, state.limits_of(&account))).collect();
             (open, state.select_account(of, AccountSelector::Default).map(|account| account.id), state.now())
         };
         let (accounts, default, now) = self.context.replica.read_linearizable(query).await?;
@@ -54,7 +54,7 @@ impl SelfService {
     /// Returns the latest transactions of an account.
     pub(super) async fn statement(&self, of: Msisdn, kind: Option<AccountKind>) -> QueryResult {
         let id = self.account(of, kind, false).await?;
-        let account = self.context.replica.read(|state| state.account(id).cloned());
+        let account = self.context.replica.read(|state| state.account(id));
         let account = account.ok_or(RequestError::refused(Refusal::AccountNotFound))?;
         let balance = self.balance(&account).await;
         let mut moves = Vec::new();

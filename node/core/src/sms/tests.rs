@@ -464,7 +464,7 @@ async fn command_without_a_kind_does_not_fall_through_to_another_account() {
     let node = TestNode::start().await;
     let me = local(1);
     node.open(me, Money::ZERO).await;
-    let verifier = node.context.replica.read(|state| state.subscriber(me).unwrap().credential.verifier.clone());
+    let verifier = node.context.replica.read(|state| state.subscriber(me).unwrap().credential.verifier);
     let opening = command::OpenAccount {
         kind: mpss_domain::AccountKind::Communication,
         msisdn: me,

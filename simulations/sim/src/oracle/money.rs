@@ -56,7 +56,7 @@ impl Property for Money {
         for province in &country.plan().provinces {
             let Some(leader) = country.leader(*province) else { continue };
             let Some((balance, traded, held, below, crediting)) = country.read(&leader, |state| {
-                let total = |account: &mpss_domain::Account| i128::from((account.available + account.held).as_fen());
+                let total = |account: mpss_domain::Account| i128::from((account.available + account.held).as_fen());
                 let held: i128 = state.accounts().map(total).sum();
                 let below: Vec<_> = state
                     .accounts()

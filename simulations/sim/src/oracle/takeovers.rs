@@ -38,7 +38,8 @@ impl Property for Takeovers {
                 && let Some(msisdn) = entry.state.account(*account).map(|row| row.msisdn)
             {
                 let password = PaymentPassword::parse(ATTACKERS_PASSWORD).expect("six digits");
-                let check = access::password_checker().verify(msisdn, &password, entry.state.subscriber(msisdn));
+                let check =
+                    access::password_checker().verify(msisdn, &password, entry.state.subscriber(msisdn).as_ref());
                 if check.is_ok_and(|check| check.matches) {
                     violations
                         .push(format!("entry {} of {province} gives {msisdn} an attacker's password", entry.index));

@@ -56,7 +56,7 @@ impl Reference {
     fn compare_subscribers(&self, state: &State, out: &mut Vec<String>) {
         for (msisdn, subscriber) in &self.subscribers {
             match state.subscriber(*msisdn) {
-                Some(found) => self.compare_subscriber(subscriber, found, out),
+                Some(found) => self.compare_subscriber(subscriber, &found, out),
                 None => out.push(format!("subscriber {msisdn}: expected, not found")),
             }
         }
@@ -110,7 +110,7 @@ impl Reference {
             };
             let expected = wallet.row(found.id, today, open.get(&Some(found.id)).copied().unwrap_or_default());
             let used = if found.used_day == today { found.used } else { Money::ZERO };
-            let found = &Account { used, used_day: today, ..found.clone() };
+            let found = &Account { used, used_day: today, ..found };
             differing!(
                 out,
                 format!("account {}", found.id),

@@ -95,7 +95,7 @@ async fn charge_goes_to_the_subscribers_default_account() {
 
     let fixture = Fixture::open_served(|settings| settings.isag.confirm_timeout_ms = 100).await;
     let replica = &fixture.node.context.replica;
-    let credential = replica.read(|state| state.subscriber(local(1)).unwrap().credential.clone());
+    let credential = replica.read(|state| state.subscriber(local(1)).unwrap().credential);
     let password_check = PasswordCheck { verifier_version: credential.version, matches: true, by_owner: false };
     let opening = command::OpenAccount {
         msisdn: local(1),

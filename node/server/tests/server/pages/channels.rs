@@ -210,17 +210,17 @@ struct Observation<'a> {
 }
 
 impl Observation<'_> {
-    fn account(&self, kind: AccountKind) -> Option<&Account> {
+    fn account(&self, kind: AccountKind) -> Option<Account> {
         self.state.select_account(self.msisdn, AccountSelector::Kind(kind))
     }
 
-    fn wallet(&self) -> &Account {
+    fn wallet(&self) -> Account {
         self.account(AccountKind::StoredValue).unwrap()
     }
 
     fn has_password(&self, digits: &str) -> bool {
         let subscriber = self.state.subscriber(self.msisdn);
-        self.context.password_verifier.verify(self.msisdn, &password(digits), subscriber).unwrap().matches
+        self.context.password_verifier.verify(self.msisdn, &password(digits), subscriber.as_ref()).unwrap().matches
     }
 }
 

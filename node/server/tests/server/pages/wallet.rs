@@ -174,7 +174,7 @@ async fn default_account_is_chosen_and_the_monthly_bill_shows_the_closing_refund
 
     let site = Site::open().await;
     let wallet = site.node.open(local(1), Money::fen(37)).await;
-    let credential = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential.clone());
+    let credential = site.node.context.replica.read(|state| state.subscriber(local(1)).unwrap().credential);
     let opening = mpss_domain::command::OpenAccount {
         msisdn: local(1),
         kind: mpss_domain::AccountKind::Communication,

@@ -34,19 +34,19 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     api.admit(call.source(), msisdn.number())?;
     let state = api.context.replica.read_linearizable(ProvinceState::clone).await.map_err(RequestError::from)?;
     let subscriber = state.subscriber(msisdn).ok_or(ErrorCode::SubscriberNotFound)?;
-    let limits_of = |account: &Account| AccountDailyLimits {
+    let limits_of = |account: Account| AccountDailyLimits {
         account_id: account.id.into(),
         kind: account.kind.into(),
         tier_limit: state.policy().limits(account.kind, subscriber.tier).daily.into(),
         automatic_limit: state.automatic_limit(msisdn, account.kind).map(Into::into),
         own_limit: account.daily_limit.into(),
-        daily_limit: state.limits_of(account).1.into(),
+        daily_limit: state.limits_of(&account).1.into(),
     };
     let accounts = subscriber.accounts.into_iter().flatten().filter_map(|id| state.account(id));
     let subject = state.risk_subject_of(msisdn);
     let with_score = call.caller.principal().is_some_and(|reader| state.may_see_risk_subject(reader, subject));
     Ok(response::found(&AutomaticLimitResponse {
-        assessment: state.limit_assessment(msisdn).map(|assessment| describe(assessment, with_score)),
+        assessment: state.limit_assessment(msisdn).map(|assessment| describe(&assessment, with_score)),
         accounts: accounts.filter(|account| account.status != AccountStatus::Closed).map(limits_of).collect(),
     }))
 }

@@ -89,7 +89,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let wall = api.wall_time();
     let found = api.context.replica.read_linearizable(|state| {
         let today = state.now().max(wall).business_day();
-        state.account(id).map(|account| current_account(state, account, today))
+        state.account(id).map(|account| current_account(state, &account, today))
     });
     let body = found.await.map_err(RequestError::from)?;
     let mut body = body.ok_or_else(|| Problem::refused(Refusal::AccountNotFound).for_path_resource())?;

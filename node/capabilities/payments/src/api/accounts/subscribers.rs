@@ -51,7 +51,7 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
             customer_code: state.public_code(subscriber.customer_code).to_string(),
             tier: subscriber.tier.into(),
             language: subscriber.language.into(),
-            accounts: accounts.map(|account| current_account(state, account, now.business_day())).collect(),
+            accounts: accounts.map(|account| current_account(state, &account, now.business_day())).collect(),
             default_kind: subscriber.default_kind.into(),
             log_index: state.index(),
         }))

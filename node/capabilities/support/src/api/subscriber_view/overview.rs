@@ -60,10 +60,10 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let mut accounts = Vec::new();
     for id in subscriber.accounts.into_iter().flatten() {
         let Some(account) = state.account(id) else { continue };
-        let mut row = describe_account(&call, &state, subscriber, account, wanted, now);
+        let mut row = describe_account(&call, &state, &subscriber, &account, wanted, now);
         if state.is_kept_by_upp(account.id) {
             let balance = Box::pin(wallet_balance(&api.context, account.id)).await.ok();
-            let accepted = payable(&state, account, now);
+            let accepted = payable(&state, &account, now);
             row.payable = balance.map_or(accepted, |balance| balance.min(accepted)).into();
             row.balance = balance.map(Into::into);
         }

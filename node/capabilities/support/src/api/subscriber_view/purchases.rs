@@ -176,11 +176,11 @@ async fn known_here(
     let ids = state.subscriber(msisdn).map_or([None; 3], |subscriber| subscriber.accounts);
     for id in ids.into_iter().flatten() {
         let Some(account) = state.account(id) else { continue };
-        all.purchases.extend(pending_payments(&state, account));
+        all.purchases.extend(pending_payments(&state, &account));
         let Some(newest) = account.last_record else { continue };
         match api.home.records_back_from(newest, RECORDS_MAX).await {
             Ok(records) => {
-                in_statement(&state, account, &records).into_iter().for_each(|row| merge(&mut all.purchases, row))
+                in_statement(&state, &account, &records).into_iter().for_each(|row| merge(&mut all.purchases, row))
             }
             Err(RequestError::RecordLost) => all.incomplete = true,
             Err(error) => return Err(Problem::from_read_error(error)),

@@ -326,7 +326,7 @@ fn decision(state: &State, order: OrderId, payment: &Payment, is_trusted: bool) 
     };
     let mut events = Vec::from_iter(authorization.map(|is_accepted| Event::Authorization { is_accepted }));
     if is_exceeded || is_within_limits {
-        let current = account.filter(|_| is_trusted).map(|account| state.limits_of(account));
+        let current = account.filter(|_| is_trusted).map(|account| state.limits_of(&account));
         events.push(Event::Limits { policy_version: payment.policy_version, is_exceeded, current });
     }
     let rejection = rejection.filter(|_| is_trusted);
