@@ -51,6 +51,9 @@ def pytest_addoption(parser):
     group.addoption("--share", type=non_negative, default=0, metavar="N", help="schemathesis tests share N mod 6 of the operations")
     group.addoption("--examples", type=non_negative, default=6, metavar="N", help="schemathesis generates N requests per operation")
     group.addoption("--subscribers", type=non_negative, default=100_000, metavar="N", help="the large migration has N subscribers and N ports")
+    group.addoption("--on-one-node", type=non_negative, default=10_000_000, metavar="N", help="test_large_province.py imports N subscribers into one node")
+    group.addoption("--on-three-nodes", type=non_negative, default=3_000_000, metavar="N", help="and N subscribers into three nodes")
+    group.addoption("--waves", type=Path, metavar="DIR", help="keep and reuse the files of those imports in this absolute directory")
     group.addoption("--screenshots", type=Path, metavar="DIR", help="save images of the pages that the browser visits")
 
 

@@ -23,14 +23,14 @@ PUBLIC, PORTAL, SP, OPERATOR = (FIRST_PORT + offset for offset in (0, 3, 4, 5))
 
 
 class Province:
-    """Three nodes of province 44 with backups, staff, a simulated SP and a simulated SMSC.
+    """Province 44 on three nodes or on one, with backups, staff, a simulated SP and a simulated SMSC.
 
     `stack` is a `contextlib.ExitStack` that ends the processes. `settings` has dotted keys. The nodes run `binary`, by default `mpss`.
     """
 
-    def __init__(self, mpss, stack, settings=None, binary=None):
+    def __init__(self, mpss, stack, settings=None, binary=None, is_single=False):
         self.mpss, self.stack, self.network = mpss, stack, reserve_network()
-        self.hosts, self.processes = {number: f"{self.network}.{number}" for number in (1, 2, 3)}, {}
+        self.hosts, self.processes = {number: f"{self.network}.{number}" for number in ((1,) if is_single else (1, 2, 3))}, {}
         self.sp_url, sms_url = self.simulate("sp") + "/sps/tea/webhooks", self.simulate("sms") + "/messages"
         Path("passphrase").write_text("correct horse battery")
         self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
@@ -61,15 +61,15 @@ class Province:
     def listener(self, number, port):
         return ListenerClient(f"https://{self.hosts[number]}:{port}", "44", CA)
 
-    def start(self, number, binary=None, **environment):
-        """Starts a node, and waits until it listens."""
+    def start(self, number, binary=None, seconds=TIMEOUT, **environment):
+        """Starts a node, and waits up to `seconds` until it listens."""
         ready_file = Path(f"node-{number}.json")
         ready_file.unlink(missing_ok=True)
         command = [binary or self.mpss, "serve", "--config", self.config(number), "--ready-file", ready_file]
         # The node takes this form of its loopback address for a remote one, so the listener has TLS as in a deployment.
         environment["MPSS__LISTEN__METRICS"] = f"[::ffff:{self.hosts[number]}]:{METRICS}"
         self.processes[number] = self.stack.enter_context(Process(command, f"node-{number}.log", environment))
-        self.processes[number].read_ready_file(ready_file)
+        self.processes[number].read_ready_file(ready_file, seconds)
 
     def kill(self, number):
         self.processes.pop(number).kill()
@@ -100,15 +100,18 @@ class Province:
 
         return until(f"node {number} is drained", TIMEOUT, attempt)
 
-    def replace(self, dead, binary=None):
-        """Replaces a node that is down by one at a new address, and returns the new number."""
+    def replace(self, dead, binary=None, wait=lambda join: join.child.wait(TIMEOUT)):
+        """Replaces a node that is down by one at a new address, and returns the new number.
+
+        `wait` gets the process of `mpss join group`, and returns its exit code.
+        """
         new = max(self.hosts) + 1
         self.hosts[new] = f"{self.network}.{new}"
         line = f"join group --template {self.config(min(self.processes))} --host {self.hosts[new]} --replace {dead} --data-dir data-44-{new} --config {self.config(new)}"
         with Process([self.mpss, *line.split()], "join.log") as join:
             join.wait_for("the new configuration", Path(self.config(new)).exists)
             self.start(new, binary)
-            expect("the exit code of mpss join group", join.child.wait(TIMEOUT), 0)
+            expect("the exit code of mpss join group", wait(join), 0)
         return new
 
     @functools.cached_property

@@ -5,6 +5,7 @@ import errno
 import itertools
 import json
 import os
+import re
 import socket
 import subprocess
 import tempfile
@@ -63,18 +64,25 @@ class Process:
         if self.child.poll() is not None:
             raise CheckFailed(f"exit code {self.child.returncode}; {self.log} ends with:\n{self.log.read_text(errors='replace')[-2000:]}")
 
-    def wait_for(self, what, condition):
+    def wait_for(self, what, condition, seconds=TIMEOUT):
         """Like `until`, but fails as soon as the process has exited."""
-        return until(what, TIMEOUT, lambda: self.check_running() or condition())
+        return until(what, seconds, lambda: self.check_running() or condition())
 
-    def read_ready_file(self, path):
+    def read_ready_file(self, path, seconds=TIMEOUT):
         """Waits for the JSON file that the process writes when it is ready."""
 
         def read():
             with contextlib.suppress(FileNotFoundError, ValueError):
                 return json.loads(Path(path).read_text())
 
-        return self.wait_for(f"{path} is written", read)
+        return self.wait_for(f"{path} is written", read, seconds)
+
+    def memory_bytes(self, field="VmRSS"):
+        """Returns a figure of /proc/PID/status, such as the peak `VmHWM`, or 0 after the process has exited."""
+        with contextlib.suppress(OSError):
+            if found := re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{self.child.pid}/status").read_text()):
+                return int(found[1]) << 10
+        return 0
 
     def kill(self):
         self.child.kill()
