@@ -18,12 +18,15 @@ import duckdb
 import pytest
 
 from accounting.reconciling import Line, file_of, sums, upload
+from deployment import transcript
 from support.checks import TIMEOUT, expect, fen, json_server, until, yuan
 from support.compliance import MERCHANT, NAME, accept_orders
-from support.corporate import CSV, FIRST_DAY, PROVINCE, Site
+from support.corporate import CSV, FIRST_DAY, Site
 from support.plaintext import contents_of, occurrences
 from support.processes import Process
+from support.waves import prefixes_of, write_manifest
 
+GUIDE = "docs/how-to/migration.md"
 AWAY, PRICE, CUSTODY_ACCOUNT = "51", "3.00", "3602440001"
 HERE = Path(__file__).parent
 ACCOUNTS_HEADER = "legacy_id,msisdn,kind,status,balance_fen,opened_on\n"
@@ -32,9 +35,7 @@ pytestmark = pytest.mark.timeout(4 * 3600)
 
 def blocks_of(operator):
     """Returns SQL for a table of the province's blocks of one operator."""
-    with open(HERE / "../../routing/data/number-ranges.csv") as file:
-        ranges = [row for row in csv.DictReader(file) if (row["province"], row["operator"]) == (PROVINCE, f"china-{operator}")]
-    prefixes = [prefix for row in ranges for prefix in range(int(row["first_prefix"]), int(row["last_prefix"]) + 1)]
+    prefixes = prefixes_of(operator)
     return f"CREATE TABLE {operator} AS SELECT prefix, at - 1 AS position FROM unnest(ARRAY{prefixes}::bigint[]) WITH ORDINALITY AS _(prefix, at);\n"
 
 
@@ -57,22 +58,12 @@ def write_with_postgresql(directory, subscribers):
             run("pg_ctl", "stop", "-m", "immediate")
 
 
-def write_manifest(directory, totals, gb18030=()):
-    """`totals` has the rows and the sum of each file."""
-    text = f'source = "old"\ncut_off = {FIRST_DAY}T00:00:00+08:00\n'
-    for name, (rows, sum_fen) in totals.items():
-        with open(directory / f"{name}.csv", "rb") as file:
-            sha256 = hashlib.file_digest(file, "sha256").hexdigest()
-        text += f'[{name}]\nencoding = "{"gb18030" if name in gb18030 else "utf-8"}"\nsha256 = "{sha256}"\nrows = {rows}\nsum_fen = {sum_fen}\n'
-    (directory / "manifest.toml").write_text(text)
-
-
 def small_wave(name, subscribers, accounts, sum_fen):
     directory = Path(name)
     directory.mkdir()
     (directory / "subscribers.csv").write_text(subscribers)
     (directory / "accounts.csv").write_text(accounts)
-    write_manifest(directory, {"subscribers": (len(subscribers.splitlines()) - 1, 0), "accounts": (len(accounts.splitlines()) - 1, sum_fen)})
+    write_manifest(directory, FIRST_DAY, {"subscribers": (len(subscribers.splitlines()) - 1, 0), "accounts": (len(accounts.splitlines()) - 1, sum_fen)})
     return directory
 
 
@@ -88,7 +79,7 @@ class Migration:
         rows_of = lambda name: list(csv.reader((self.old / name).read_text().splitlines()))
         self.totals = {name: (int(rows), int(sum_fen)) for name, rows, sum_fen in rows_of("totals")}
         self.credentials = {int(i): {"msisdn": msisdn, "payment_password": password} for i, msisdn, password in rows_of("passwords")}
-        write_manifest(self.old, self.totals, ["subscribers"])
+        write_manifest(self.old, FIRST_DAY, self.totals, ["subscribers"])
         self.site = Site(mpss, stack, {"backup.dir": str(Path("backups").absolute()), "http.address_failures_max": 100_000}, ["00", AWAY])
         self.staff = self.site.staff
         self.environment = self.staff.wei | {"MPSS_TOKEN": self.site.operator}
@@ -165,6 +156,7 @@ def test_import_survives_two_killed_leaders_and_its_own_end(migration):
     shown = {change["field"]: change["after"] for change in migration.approve(finance)["changes"]}
     expect("the checker's totals", (shown["subscribers"], shown["wallets"]), (str(totals["subscribers"][0]), yuan(totals["accounts"][1])))
     expect("the checker's hash", shown["sha256.sps.csv"], hashlib.sha256((migration.old / "sps.csv").read_bytes()).hexdigest())
+    expect("the checker's own figures", migration.run_ok("import", "--totals", migration.old)["totals"], shown)
     expect("the requests after one approval", migration.run_ok("import", migration.old)["approval_ids"], [security])
     expect("the ledger before the second approval", migration.debit("migration"), 0)
     migration.approve(security)
@@ -263,8 +255,39 @@ def test_overlapping_wave_credits_only_new_rows_and_merges_nothing(migration):
         expect("the results", results, ["already_imported", "subscriber_exists", "applied"])
 
 
+def test_export_of_the_guide_has_the_state_at_its_time(migration):
+    if migration.subscribers > 5_000:
+        pytest.skip("the small migration shows it")
+    # The time at which the second wave was approved, and none of its rows was applied.
+    at, earlier = migration.progress()["imported_at"], migration.site.read("/v1/imports")["imports"][1]
+    migration.run_ok("backup", "now")
+    (command,) = transcript.parse((HERE / "../.." / GUIDE).read_text(), data=("toml",))
+    examples = {"/var/backups/mpss": str(next(Path("backups").glob("44-1-*"))), "2026-12-01T00:00:00+08:00": at, "out": "earlier"}
+    result = migration.run_ok(*(examples.get(word, word) for word in command.text.split()[1:]), "--config", "44/node-1.toml")
+    numbers = {row["msisdn"] for row in csv.DictReader(Path("earlier/subscribers.csv").read_text("utf-8-sig").splitlines())}
+    expect("the number that registered before, and the imported one", ("18922009997" in numbers, "18922009998" in numbers), (True, False))
+    expect("the wallets after the one purchase", fen(result["wallets"]), fen(earlier["applied"]["wallets"]) - fen(PRICE))
+
+
+def test_waiting_import_follows_its_checker_and_a_cancelled_one_applies_nothing(migration):
+    site, before = migration.site, migration.debit("migration")
+    wave = small_wave("third", "msisdn,tier\n18922009996,basic\n", ACCOUNTS_HEADER + "third,18922009996,virtual,active,7,2020-01-01\n", 7)
+    migration.approve(*migration.run_ok("import", wave)["approval_ids"])
+    expect("the cancellation", migration.run_ok("import", "--cancel")["summary"], "import 3 is cancelled; the rows that were applied remain")
+    expect("its repetition", migration.run_ok("import", "--cancel")["summary"], "no import is running")
+    expect("the import", (migration.progress()["status"], migration.debit("migration")), ("cancelled", before))
+    for is_approved, code, credited in [(False, 1, 0), (True, 0, 7)]:
+        with Process([migration.mpss, "import", "--wait", wave], "wait.log", migration.environment) as waiting:
+            (request,) = waiting.wait_for("the request", lambda: site.nodes.request_ok("GET /v1/approvals", site.operator))
+            decision = {"approved": is_approved, "reason": "compared with the report"}
+            migration.staff.request_as(migration.staff.user("qian"), f"POST /v1/approvals/{request['approval_id']}/decision", decision)
+            expect("the exit code and the ledger", (waiting.child.wait(TIMEOUT), migration.debit("migration") - before), (code, credited))
+
+
 def test_day_is_certified_and_covered_once_the_money_arrives(migration):
     site, owed = migration.site, migration.debit("migration")
+    # A large migration outlasts the first session.
+    site.checker = migration.staff.user("qian")["MPSS_TOKEN"]
     site.approved("PUT /v1/accounting-policy", site.finance, {"custody_account": {"name": "移动支付平台", "bank": "102100099996", "number": CUSTODY_ACCOUNT}})
     site.approved("PUT /v1/agreements/custody", site.finance, {})
     site.start_day(FIRST_DAY + datetime.timedelta(1))

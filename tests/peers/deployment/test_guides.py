@@ -29,6 +29,7 @@ ON_ONE_MACHINE = ["docs/how-to/access.md", "docs/tutorials/merchant.md", "docs/r
 RUN_BY = {
     "docs/how-to/compliance.md": "../test_compliance.py",
     "docs/how-to/kubernetes.md": "test_helm.py",
+    "docs/how-to/migration.md": "../test_migration.py",
     "docs/how-to/national-platform.md": "test_production_guide.py",
     "docs/how-to/production.md": "test_production_guide.py",
     "docs/tutorials/compose.md": "test_compose.py",
@@ -37,7 +38,6 @@ RUN_BY = {
 NOT_RUN = {
     "README.md": "cargo commands, which the steps of .ci/run execute",
     "deploy/README.md": "a release build takes an hour; conftest.py runs deploy/build with the binary under test",
-    "docs/how-to/migration.md": "one export of the reader's own backup; ../test_migration.py runs it on a migrated province, without --to",
     "docs/how-to/simulating.md": "sweeps of up to 1000 seeds; simulations/sim/tests/command.rs has short runs, and runs the scenarios of the guide",
     "docs/how-to/testing.md": "commands that build and run the tests, and requests to simulators with made-up ids and keys",
     "docs/tutorials/flows.md": "one cargo command; tests/tests/system/demo.rs runs mpss with the same arguments",
