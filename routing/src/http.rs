@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 use crate::batch::Queue;
 use crate::peer::{PeerApi, PeerCall, PeerError, PeerReply, PeerTransport};
 use crate::response::{is_not_done, was_reached};
-use crate::wire::{BatchCall, FORWARDED_PATH, FORWARDED_REQUEST_HEADER, PURCHASE_PATH, moves_money};
+use crate::wire::{BatchCall, FORWARDED_PATH, FORWARDED_REQUEST_HEADER, MESSAGE_BYTES_MAX, PURCHASE_PATH, moves_money};
 
 /// Maximum size of a response body, in bytes. A forwarded request can return an attachment of 5 MiB.
 pub const REPLY_BYTES_MAX: usize = 6 * 1024 * 1024;
@@ -133,9 +133,21 @@ impl Nodes {
     fn lane_of(&self, api: PeerApi, call: &PeerCall) -> Option<&Lane> {
         match api {
             PeerApi::Peer => self.payments.as_ref().filter(|_| moves_money(&call.method, &call.path)),
-            PeerApi::Public => self.purchases.as_ref().filter(|_| call.method == "POST" && call.path == PURCHASE_PATH),
+            PeerApi::Public => self.purchases.as_ref().filter(|_| is_batchable_purchase(call)),
         }
     }
+}
+
+/// Returns `true` for a purchase that is certain to fit in a line of a batch. Its caller chooses the bytes, and a line
+/// that the receiver refuses would fail the whole batch.
+fn is_batchable_purchase(call: &PeerCall) -> bool {
+    // JSON escapes a byte as at most six, which leaves room for the path and the punctuation.
+    const BYTES_MAX: usize = MESSAGE_BYTES_MAX / 8;
+    let header_bytes: usize = call.headers.iter().map(|(name, value)| name.len() + value.len() + 2).sum();
+    call.method == "POST"
+        && call.path == PURCHASE_PATH
+        && header_bytes + call.body.len() <= BYTES_MAX
+        && std::str::from_utf8(&call.body).is_ok()
 }
 
 impl Lane {

@@ -10,7 +10,8 @@ use mpss_domain::ProvinceId;
 use mpss_routing::http::{BodySink, NoReply, NodeLink};
 use mpss_routing::peer::PeerApi;
 use mpss_routing::wire::{
-    BATCH_PATH, BatchCall, BatchReply, NOT_DONE_HEADER, PAYMENTS_PATH, PURCHASE_PATH, decode_batch, encode_line,
+    BATCH_PATH, BatchCall, BatchReply, FORWARDED_PATH, NOT_DONE_HEADER, PAYMENTS_PATH, PURCHASE_PATH, decode_batch,
+    encode_line,
 };
 use mpss_routing::{HttpPeers, PeerCall, PeerError, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
@@ -30,8 +31,9 @@ struct Home {
 }
 
 impl NodeLink for Home {
-    fn send<'a>(&'a self, _: &'a str, _: &'a PeerCall, _: Duration) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
-        panic!("a call was sent outside a batch")
+    fn send<'a>(&'a self, _: &'a str, call: &'a PeerCall, _: Duration) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+        assert_eq!(call.path, FORWARDED_PATH, "a call that moves money was sent outside a batch");
+        Box::pin(async { Ok(PeerReply { status: 200, headers: Vec::new(), body: "alone".into() }) })
     }
 
     fn sign_batch(&self, _: ProvinceId, calls: &[BatchCall]) -> Vec<(String, String)> {
@@ -99,12 +101,12 @@ async fn pay(peers: &HttpPeers, body: &str) -> Result<PeerReply, PeerError> {
     peers.call(province(), PeerApi::Peer, call, TIMEOUT).await
 }
 
-async fn forward_purchase(peers: &HttpPeers, body: &str) -> Result<PeerReply, PeerError> {
+async fn forward_purchase(peers: &HttpPeers, body: impl AsRef<[u8]>) -> Result<PeerReply, PeerError> {
     let call = PeerCall {
         method: "POST".to_owned(),
         path: PURCHASE_PATH.to_owned(),
         headers: Vec::new(),
-        body: body.to_owned().into(),
+        body: body.as_ref().to_vec().into(),
     };
     peers.call(province(), PeerApi::Public, call, TIMEOUT).await
 }
@@ -220,4 +222,15 @@ async fn node_loses_its_turn_for_a_purchase_that_times_out_but_not_for_a_buyer_w
         forward_purchase(&peers, "next").await.expect("a reply");
         assert_eq!(home.batches.lock()[1].0, expected);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn purchase_that_fits_no_line_travels_alone_and_fails_no_other() {
+    let (peers, home) = connect(&["a"]);
+    let bodies =
+        [b"first".to_vec(), vec![b'\n'; 33_000], vec![1; 8_192], vec![1; 11_000], vec![0xff], b"last".to_vec()];
+    let replies = join_all(bodies.iter().map(|body| forward_purchase(&peers, body))).await;
+    let is_alone: Vec<_> = replies.into_iter().map(|reply| reply.expect("a reply").body == "alone").collect();
+    assert_eq!(is_alone, [false, true, false, true, true, false]);
+    assert_eq!(*home.batches.lock(), [("a".to_owned(), 3)]);
 }
