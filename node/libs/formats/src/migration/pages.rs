@@ -8,6 +8,7 @@ use mpss_domain::Msisdn;
 use mpss_domain::migration::PAGE_ROWS_MAX;
 use sha2::{Digest, Sha256};
 
+use super::rows::{LINE_BYTES_MAX, check_length};
 use super::{FileError, FileKind, Header, Manifest};
 use crate::csv::fields::Fields;
 
@@ -18,8 +19,6 @@ const PAGE_BYTES: usize = 1 << 20;
 const PAGE_BYTES_MAX: usize = 2 * PAGE_BYTES;
 /// The number of SPs in a page. Their rows are far larger than the others.
 const PAGE_SPS: usize = 100;
-/// Maximum length of a line, in bytes.
-const LINE_BYTES_MAX: u64 = 8 << 10;
 
 /// The lines that a page has of one file.
 #[derive(Clone, Default)]
@@ -199,9 +198,7 @@ impl<R: BufRead> Source<R> {
 fn read_line(reader: &mut impl BufRead, file: FileKind, number: u64) -> Result<Vec<u8>, FileError> {
     let mut line = Vec::new();
     reader.take(LINE_BYTES_MAX + 1).read_until(b'\n', &mut line).map_err(|error| unreadable(file, &error))?;
-    if line.len() as u64 > LINE_BYTES_MAX {
-        return Err(FileError::new(file, number, "line_too_long", format!("at most {LINE_BYTES_MAX} bytes")));
-    }
+    check_length(file, number, &line)?;
     Ok(line)
 }
 
@@ -242,6 +239,18 @@ mod tests {
         }
         assert!(rebuilt == subscribers.as_bytes(), "the pages hold every byte once, in order");
         (pages, pager.order_errors().collect())
+    }
+
+    #[test]
+    fn header_of_any_length_has_few_errors() {
+        let manifest = format!("source = 'old'\ncut_off = ''\nsubscribers = {ENTRY}\naccounts = {ENTRY}");
+        let manifest = Manifest::parse(&manifest).expect("a manifest");
+        let (file, entry) = manifest.listed().next().expect("a file");
+        for (commas, code) in [(8_000, "invalid_header"), (100_000, "line_too_long")] {
+            let line = format!("{}\n", ",".repeat(commas));
+            let errors = Header::parse(file, entry, line.as_bytes()).err().expect("an invalid header");
+            assert!(errors.len() <= 2 * file.columns().len() && errors[0].code == code, "{} errors", errors.len());
+        }
     }
 
     #[test]

@@ -41,11 +41,21 @@ impl<'a> Row<'a> {
     }
 }
 
+/// Maximum length of a line, in bytes.
+pub(super) const LINE_BYTES_MAX: u64 = 8 << 10;
+
+pub(super) fn check_length(file: FileKind, number: u64, line: &[u8]) -> Result<(), FileError> {
+    if line.len() as u64 > LINE_BYTES_MAX {
+        return Err(FileError::new(file, number, "line_too_long", format!("at most {LINE_BYTES_MAX} bytes")));
+    }
+    Ok(())
+}
+
 impl Header {
     /// Parses a first line, with its terminator. An unknown column is an error, because it may be a misspelled one.
     ///
     /// # Errors
-    /// All unknown, repeated and missing columns.
+    /// The first unknown and repeated columns, and all missing ones.
     pub fn parse(file: FileKind, entry: &FileEntry, line: &[u8]) -> Result<Self, Vec<FileError>> {
         let invalid = |detail: String| FileError::new(file, 1, "invalid_header", detail);
         let Some(line) = line.strip_suffix(b"\n") else {
@@ -64,6 +74,7 @@ impl Header {
                 None => errors.push(invalid(format!("column {} is none of {}", at + 1, file.columns().join(", ")))),
             }
         }
+        errors.truncate(file.columns().len());
         let missing = file.required_columns().iter().filter(|name| !header.columns.contains(name));
         errors.extend(missing.map(|name| invalid("the column is missing".to_owned()).in_column(name)));
         if errors.is_empty() { Ok(header) } else { Err(errors) }
@@ -89,6 +100,7 @@ impl Header {
     }
 
     fn split(&self, line: u64, bytes: &[u8], fields: &mut Fields) -> Result<(), FileError> {
+        check_length(self.file, line, bytes)?;
         let text = self.encoding.decode(bytes.strip_suffix(b"\r").unwrap_or(bytes));
         let text = text.ok_or_else(|| {
             FileError::new(self.file, line, "invalid_encoding", "the line is not in the manifest's encoding")
