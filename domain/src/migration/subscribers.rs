@@ -67,8 +67,11 @@ pub(super) fn skip_reason(
     }
     let earlier = |account: &ImportedAccount| state.account(state.imported_account(source, &account.legacy_id)?);
     if row.accounts.iter().any(|account| earlier(account).is_some()) {
+        let had_number = |current: Msisdn| {
+            current == row.msisdn || state.number_history(current).earlier.iter().any(|old| old.msisdn == row.msisdn)
+        };
         let is_same = |account: &ImportedAccount| {
-            earlier(account).is_some_and(|known| known.msisdn == row.msisdn && known.kind == account.kind())
+            earlier(account).is_some_and(|known| had_number(known.msisdn) && known.kind == account.kind())
         };
         let is_repeat = row.accounts.iter().all(is_same);
         return Some(if is_repeat { SkipReason::AlreadyImported } else { SkipReason::LegacyIdTaken });

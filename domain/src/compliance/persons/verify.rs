@@ -170,16 +170,18 @@ fn check_room(state: &State, msisdn: Msisdn, identity: &Identity) -> Result<(), 
 /// Adds an imported number to its person, who gets the tier that the old system has granted. A known person keeps the
 /// document. Sends no SMS.
 pub(crate) fn adopt_identity(state: &mut State, msisdn: Msisdn, identity: &Identity, tier: Tier) {
-    let known = state.person(identity.key).map(|person| person.identity);
-    let mut person = join(state, msisdn, known.as_ref().unwrap_or(identity));
+    let known = state.person(identity.key);
+    let earlier = known.as_ref().and_then(|person| state.compliance.persons.spending.get(&person.code));
+    let mut person = join(state, msisdn, known.as_ref().map_or(identity, |person| &person.identity));
     if known.is_none() {
         let today = state.now.business_day();
         person.granted = tier;
         person.is_lapsed = person.lapses_on(&state.compliance.policy.persons).is_some_and(|day| day <= today);
-        if person.is_lapsed {
-            let lapse = Some((state.now, Money::ZERO));
-            state.compliance.persons.spending.update(&person.code, |spending| spending.lapse = lapse);
-        }
+    }
+    if person.is_lapsed {
+        // The imported spending would use up the limit of the lowest tier, and so lock the balance.
+        let lapse = earlier.map_or((state.now, Money::ZERO), |row| row.lapse.unwrap_or((row.since.start(), row.total)));
+        state.compliance.persons.spending.update(&person.code, |spending| spending.lapse = Some(lapse));
     }
     state.accounts.update_subscriber(msisdn, |row| row.tier = person.tier());
     rows::store(state, person);
