@@ -95,7 +95,7 @@ impl From<NaturalKey> for ColdRef {
 pub(crate) enum Pin {
     /// A notification whose content is read from the order when it is sent.
     Effect(EffectId),
-    /// An approval request, whose command runs when it is approved.
+    /// An approval request, whose command runs when it is approved, and which shows its award or order.
     Approval(ApprovalId),
     /// A difference that may be refunded through the payment's call.
     Difference(DifferenceId),

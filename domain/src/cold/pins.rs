@@ -41,6 +41,6 @@ pub(super) fn begin(state: &mut State) {
     for row in before.effects_from(EffectId(0)).filter(|row| matches!(row.effect, Effect::CancelWebhook { .. })) {
         pin(state, &row.effect, Pin::Effect(row.id));
     }
-    before.approval_requests().for_each(|row| pin(state, &row.command(), Pin::Approval(row.id)));
+    before.approval_requests().for_each(|row| pin(state, &(&row.pending, row.command()), Pin::Approval(row.id)));
     before.differences_after(None).for_each(|row| pin_difference(state, row));
 }

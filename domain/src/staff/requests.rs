@@ -6,6 +6,7 @@ use crate::audit::record::{self, AuditOutcome, AuditRecord};
 use crate::base::ids::{ApprovalId, IssuedId, Msisdn, OrderId};
 use crate::base::refusal::Refusal;
 use crate::base::time::DAY_MS;
+use crate::cold::{Pin, pins};
 use crate::sms::notify::notify_number;
 use crate::sms::templates::SmsContent;
 use crate::staff::case::{Case, StaffCommand};
@@ -101,6 +102,8 @@ pub(super) fn open_for(state: &mut State, pending: ApprovalSubject, case: &Case,
         result: None,
     };
     state.entry.digest.feed(&row);
+    // The request is described from its award or order for as long as it is kept.
+    pins::pin(state, &row.pending, Pin::Approval(id));
     state.staff.requests.insert(id, row);
     if let Some(due) = expires_at {
         state.timers.insert(Timer::new(due, TimerKind::ApprovalExpiry(id)), ());
