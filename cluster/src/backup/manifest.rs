@@ -96,9 +96,10 @@ impl Manifest {
         (&self.journal | accepted).get(&oldest).map_or(oldest, |copied| copied.end)
     }
 
-    /// Returns the size of the log that was copied after the newest snapshot, in bytes.
-    pub(super) fn log_bytes_since_snapshot(&self) -> u64 {
-        let first = self.snapshots.keys().next_back().map_or(0, |last| last.index + 1);
+    /// Returns the size of the log that was copied after the newest regular snapshot, in bytes. The `requested` one does
+    /// not count, or frequent requests would prevent every regular snapshot, and with it the pruning.
+    pub(super) fn log_bytes_since_snapshot(&self, requested: Option<u64>) -> u64 {
+        let first = self.snapshots.keys().rfind(|last| Some(last.index) != requested).map_or(0, |last| last.index + 1);
         self.logs.range(first..).map(|(_, log)| log.bytes).sum()
     }
 
@@ -132,22 +133,35 @@ mod tests {
         pruning_keeps_what_replays_a_journal_gap();
     }
 
-    #[test]
-    fn pruning_keeps_what_replays_a_journal_gap() {
+    /// Returns a manifest with snapshots at the entries 9, 19 and 29, a byte of log around each, and two journal gaps.
+    fn manifest() -> Manifest {
         let identity = Identity {
             province: mpss_domain::ProvinceId::new(44).expect("a province"),
             node: 1,
             disk: 1,
             key_check: 0,
         };
-        let mut manifest = Manifest {
+        Manifest {
             identity,
             snapshots: [9, 19, 29].map(|index| (LogIdRow { term: 1, node: 1, index }, index * 100)).into(),
             logs: [0, 10, 20, 30].map(|first| (first, LogFile { first, next: first + 10, bytes: 1 })).into(),
             journal: [0..100, 200..2_000, 2_100..4_000].into_iter().collect(),
             journal_sum: JournalSum::default(),
             copied_at_ms: BTreeMap::new(),
-        };
+        }
+    }
+
+    #[test]
+    fn requested_snapshot_does_not_delay_the_next_regular_one() {
+        assert_eq!(
+            [None, Some(19), Some(29)].map(|requested| manifest().log_bytes_since_snapshot(requested)),
+            [1, 1, 2]
+        );
+    }
+
+    #[test]
+    fn pruning_keeps_what_replays_a_journal_gap() {
+        let mut manifest = manifest();
         let mut accepted = RangeSet::new();
         for (gap, kept) in [(5_000..5_001, (3, 4)), (100..200, (2, 2)), (2_000..2_100, (1, 1))] {
             accepted.insert(gap);

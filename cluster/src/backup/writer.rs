@@ -268,9 +268,9 @@ impl BackupWriter {
         let (now, manifest) = (self.clock.monotonic(), target.manifest().await);
         let (next, newest) = (manifest.open_log().next, manifest.snapshots.keys().next_back().copied());
         let log_bytes_min = self.snapshots.share_of_current(self.snapshot_log_percent * LOG_GROWTH_FACTOR);
+        let log_bytes = manifest.log_bytes_since_snapshot(self.progress.lock().requested_snapshot);
         let is_due = newest.is_none()
-            || (now.saturating_sub(*snapshot_at) >= self.options.snapshot_interval
-                && manifest.log_bytes_since_snapshot() >= log_bytes_min);
+            || (now.saturating_sub(*snapshot_at) >= self.options.snapshot_interval && log_bytes >= log_bytes_min);
         let requested = self.progress.lock().requested_entry;
         let is_requested = newest.is_some_and(|newest| newest.index < requested);
         if let Some((last, snapshot)) = self.current_snapshot()
