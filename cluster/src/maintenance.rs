@@ -43,6 +43,9 @@ const STATE_GROWTH_FACTOR: u64 = 4;
 const SCARCE_LOG_DIVISOR: u64 = 4;
 /// Divisor of `snapshot_log_bytes` that gives the amount of log kept for lagging replicas.
 const KEPT_LOG_DIVISOR: u64 = 4;
+/// Size of a snapshot, in bytes, from which the leader keeps the log that a restarting replica needs. A smaller one is
+/// sent in seconds.
+const LARGE_SNAPSHOT_BYTES: u64 = 1 << 30;
 /// Amount of log that is purged at once, in bytes. Freeing gigabytes would stall the appends.
 const PURGE_STEP_BYTES: u64 = 256 << 20;
 
@@ -181,6 +184,15 @@ struct Purge {
     previous_snapshot: u64,
 }
 
+impl Purge {
+    /// Returns the last entry that may be purged if replicas at the `replicated` indexes are to catch up from the log.
+    /// One that is behind the previous snapshot does not count, which bounds the log.
+    fn limit_for(&self, replicated: impl Iterator<Item = u64>) -> u64 {
+        let oldest = self.previous_snapshot.max(self.requested.unwrap_or(0));
+        replicated.filter(|index| *index >= oldest).min().unwrap_or(u64::MAX)
+    }
+}
+
 impl SnapshotScheduler {
     pub(crate) async fn run(self) {
         let mut last_snapshot_at = self.replica.clock.monotonic();
@@ -262,6 +274,10 @@ impl SnapshotScheduler {
         if !is_scarce && !self.transfers.is_empty() {
             index = index.min(purge.previous_snapshot);
         }
+        // A large replica replays its own log for many minutes. It would then discard that state for a snapshot.
+        if !is_scarce && self.snapshots.share_of_current(100) >= LARGE_SNAPSHOT_BYTES {
+            index = index.min(purge.limit_for(self.replica.status.borrow().replicated.values().copied()));
+        }
         if purge.requested >= Some(index) {
             return;
         }
@@ -297,5 +313,18 @@ impl SnapshotScheduler {
         let last = self.snapshots.current().map_or(0, |snapshot| snapshot.head.content_bytes);
         let growth = self.shared.bytes_since_snapshot.load(Ordering::Relaxed) * STATE_GROWTH_FACTOR;
         file::file_bytes(last + growth).saturating_sub(self.snapshots.spare_bytes())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn purge_waits_for_a_replica_only_since_the_previous_snapshot() {
+        let purge = Purge { target: Some(290), requested: Some(190), previous_snapshot: 200 };
+        for (lagging, limit) in [(250, 250), (200, 200), (199, 300), (0, 300)] {
+            assert_eq!(purge.limit_for([300, lagging, 300].into_iter()), limit, "{lagging}");
+        }
     }
 }
