@@ -339,7 +339,7 @@ pub struct ApprovalRequest {
     /// The user or token that made the request, and must still have the permission at approval.
     by: Option<Actor>,
     pub(crate) at: LogTime,
-    pending: ApprovalSubject,
+    pub(crate) pending: ApprovalSubject,
     /// Stable name of the permission.
     pub(crate) permission: String,
     customer: Option<Msisdn>,

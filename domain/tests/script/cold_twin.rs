@@ -101,6 +101,10 @@ impl Twins {
             let id = TransferId::from_bits(bits);
             same(id, rows(warm), rows(&load(id.into())))?;
         }
+        // A request is shown without a recall.
+        for row in warm.approval_requests() {
+            same(row.id, format!("{:?}", row.case(warm).about), format!("{:?}", row.case(&self.cold).about))?;
+        }
         for row in warm.upp_orders() {
             let cold = load(NaturalKey::UppOrder(row.number).into());
             same(row.payment, format!("{:?}", warm.upp_view(row.number)), format!("{:?}", cold.upp_view(row.number)))?;

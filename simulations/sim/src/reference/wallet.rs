@@ -144,7 +144,7 @@ impl Wallet {
             used_day: today,
             open_orders,
             opened_at: self.opened_at,
-            accepted_agreement: None,
+            accepted_agreement: Some(1),
             last_record: self.last_record,
         }
     }
