@@ -21,7 +21,24 @@ pub(super) struct Checked {
     pub(super) receipt: String,
     pub(super) digests: Vec<[u8; 32]>,
     /// The numbers of ports, subscribers and SPs that would be skipped.
-    pub(super) skipped: [u64; 3],
+    skipped: [u64; 3],
+}
+
+impl Checked {
+    /// Prints the rows that an import would skip, if there are any.
+    pub(super) fn print_skipped(&self, printer: &mut Printer) {
+        let [ports, subscribers, sps] = self.skipped;
+        printer.record("would_skip", &serde_json::json!({ "ports": ports, "subscribers": subscribers, "sps": sps }));
+        if ports > 0 {
+            printer.line(format!("{ports} ports will be skipped: those of other provinces, and those that are known"));
+        }
+        if subscribers + sps > 0 {
+            printer.line(format!(
+                "{subscribers} subscribers and {sps} SPs were imported earlier, and will be skipped even if their \
+                 amounts differ now"
+            ));
+        }
+    }
 }
 
 /// Prints errors as they are found.

@@ -36,8 +36,8 @@ pub(super) fn run(arguments: &ImportArguments, printer: &mut Printer) -> Result<
     let summary = match files {
         None => cancel(&operator)?,
         Some(files) if arguments.check => {
-            let [ports, subscribers, sps] = check::check(&operator, &files, printer)?.skipped;
-            format!("no errors; an import would skip ports: {ports}, subscribers: {subscribers}, SPs: {sps}")
+            check::check(&operator, &files, printer)?.print_skipped(printer);
+            "no errors".to_owned()
         }
         Some(files) => import(&operator, &files, arguments, printer)?,
     };
@@ -75,17 +75,22 @@ fn import(
     let is_new = known.is_none() && requests.is_empty();
     if is_new {
         let checked = check::check(operator, files, printer)?;
+        checked.print_skipped(printer);
         let page_digests = BASE64.encode(checked.digests.as_flattened());
         let request = StartImportRequest { manifest: files.text.clone(), receipt: checked.receipt, page_digests };
         requests.extend(operator.send(&imports::start(&request))?.approval_id);
         digests = Some(checked.digests);
     }
-    if is_new || known.is_some_and(|import| import.awaits_keys) {
-        requests.extend(request_keys(operator, files)?);
+    let mut names: Vec<_> = requests.iter().map(|id| format!("{id} by a finance user")).collect();
+    let may_request = is_new || known.is_some_and(|import| import.awaits_keys);
+    if (may_request || !requests.is_empty())
+        && let Some(id) = key_request(operator, files, may_request)?
+    {
+        names.push(format!("{id} by a security officer"));
+        requests.push(id);
     }
     printer.record("approval_ids", &requests);
     if !requests.is_empty() {
-        let names: Vec<_> = requests.iter().map(ToString::to_string).collect();
         let awaited = format!("the import awaits the approval of {}", names.join(" and "));
         if !arguments.options.wait {
             return Ok(format!("{awaited}; then run this command again"));
@@ -112,8 +117,8 @@ fn import(
     Ok(format!("import {} is {}; {} has the new ids", done.number, done.status, result.display()))
 }
 
-/// Returns the pending request for the keys of the SP file, if the file has rows.
-fn request_keys(operator: &OperatorClient, files: &Files) -> Result<Option<ApprovalId>, Failure> {
+/// Returns the pending request for the keys of the SP file, if the file has rows. Makes one if `may_request`.
+fn key_request(operator: &OperatorClient, files: &Files, may_request: bool) -> Result<Option<ApprovalId>, Failure> {
     let Some(entry) = files.manifest.files[FileKind::Sps as usize].as_ref().filter(|entry| entry.rows > 0) else {
         return Ok(None);
     };
@@ -121,6 +126,7 @@ fn request_keys(operator: &OperatorClient, files: &Files) -> Result<Option<Appro
     hex::decode_to_slice(&entry.sha256, &mut sp_file).expect("the check has compared it with the file's digest");
     match approval::find_pending(operator, Permission::ImportKeys, &keys_name(&sp_file))? {
         Some(pending) => Ok(Some(pending.approval_id)),
+        None if !may_request => Ok(None),
         None => {
             Ok(operator.send(&imports::allow_keys(&ImportKeysRequest { sha256: entry.sha256.clone() }))?.approval_id)
         }

@@ -254,6 +254,22 @@ mod tests {
     }
 
     #[test]
+    fn utf_8_that_is_declared_as_gb18030_is_an_error() {
+        let entry = "{ sha256 = '', rows = 0, encoding = 'gb18030' }";
+        let manifest = format!("source = 'old'\ncut_off = ''\nsubscribers = {entry}\naccounts = {ENTRY}");
+        let manifest = Manifest::parse(&manifest).expect("a manifest");
+        let (file, entry) = manifest.listed().next().expect("a file");
+        let header = Header::parse(file, entry, b"msisdn,tier,full_name\n").expect("a header");
+        // The last name is 陆平 in GB18030, and also valid UTF-8.
+        for (name, is_wrong) in
+            [("张伟".as_bytes(), true), (b"Li", false), (b"\xd5\xc5\xce\xb0", false), (b"\xc2\xbd\xc6\xbd", false)]
+        {
+            let part = Part { lines: [b"18900000001,basic,", name, b"\n"].concat(), ..Part::default() };
+            assert_eq!(header.wrong_encoding(&part).is_some(), is_wrong, "{name:?}");
+        }
+    }
+
+    #[test]
     fn sorted_files_give_pages_with_whole_subscribers() {
         let (pages, errors) = pages_of(|_| {});
         assert_eq!((pages.len(), errors), (5, Vec::new()));

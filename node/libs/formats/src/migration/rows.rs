@@ -90,6 +90,16 @@ impl Header {
         }
     }
 
+    /// Returns an error if `part` is Chinese text in UTF-8 although the manifest says GB18030. Most such lines would be
+    /// read without an error, as other characters.
+    #[must_use]
+    pub fn wrong_encoding(&self, part: &Part) -> Option<FileError> {
+        let is_chinese = |text: &str| text.contains(|character| ('\u{4e00}'..='\u{9fff}').contains(&character));
+        let is_wrong = self.encoding == Encoding::Gbk && std::str::from_utf8(&part.lines).is_ok_and(is_chinese);
+        let detail = "the lines from here on are in UTF-8; remove `encoding` from the manifest";
+        is_wrong.then(|| FileError::new(self.file, part.first_line, "invalid_encoding", detail))
+    }
+
     pub(super) fn row<'a>(&'a self, line: u64, bytes: &[u8], fields: &'a mut Fields) -> Result<Row<'a>, FileError> {
         let truncated = || FileError::new(self.file, line, "truncated_file", "the last line has no line break");
         self.split(line, bytes.strip_suffix(b"\n").ok_or_else(truncated)?, fields)?;
@@ -103,7 +113,12 @@ impl Header {
         check_length(self.file, line, bytes)?;
         let text = self.encoding.decode(bytes.strip_suffix(b"\r").unwrap_or(bytes));
         let text = text.ok_or_else(|| {
-            FileError::new(self.file, line, "invalid_encoding", "the line is not in the manifest's encoding")
+            FileError::new(
+                self.file,
+                line,
+                "invalid_encoding",
+                "the line is not in the manifest's `encoding`, which is utf-8 or gb18030",
+            )
         })?;
         fields
             .split(&text, b',', StrayQuote::Refused)

@@ -103,7 +103,7 @@ pub(super) fn past_day(column: &'static str, text: &str, today: BusinessDay) -> 
     let is_past = |day: &BusinessDay| *day <= today;
     Some(day(column, text)?)
         .filter(is_past)
-        .ok_or_else(|| Problem::field(ErrorCode::InvalidTime, column, "not in the future"))
+        .ok_or_else(|| Problem::field(ErrorCode::InvalidTime, column, "must not be in the future"))
 }
 
 /// Parses a Boolean, also as PostgreSQL and MySQL write it.

@@ -105,7 +105,7 @@ async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let input: CheckImportPageRequest = call.json()?;
     let (manifest, cut_off) = read_manifest(&input.manifest)?;
     if cut_off > api.wall_time() {
-        return Err(Problem::field(ErrorCode::InvalidTime, "cut_off", "not in the future"));
+        return Err(Problem::field(ErrorCode::InvalidTime, "cut_off", "must not be in the future"));
     }
     let reader = RowReader::new(&api)?;
     let vault = api.card_cipher()?.clone();

@@ -44,13 +44,16 @@ impl Contents {
         for (file, entry) in manifest.listed() {
             let part = &page.parts[file as usize];
             match Header::parse(file, entry, &part.header) {
-                Ok(header) => header.read(part, |row| {
-                    contents.tally.rows[file as usize] += 1;
-                    match row {
-                        Ok(row) => contents.add(reader, file, &mut Cells::new(row, &mut errors)),
-                        Err(error) => errors.push(error),
-                    }
-                }),
+                Ok(header) => {
+                    errors.extend(header.wrong_encoding(part));
+                    header.read(part, |row| {
+                        contents.tally.rows[file as usize] += 1;
+                        match row {
+                            Ok(row) => contents.add(reader, file, &mut Cells::new(row, &mut errors)),
+                            Err(error) => errors.push(error),
+                        }
+                    });
+                }
                 Err(found) => errors.extend(found),
             }
         }
