@@ -28,7 +28,7 @@ impl Checked {
     /// Prints the rows that an import would skip, if there are any.
     pub(super) fn print_skipped(&self, printer: &mut Printer) {
         let [ports, subscribers, sps] = self.skipped;
-        printer.record("would_skip", &serde_json::json!({ "ports": ports, "subscribers": subscribers, "sps": sps }));
+        printer.record("would_skip", serde_json::json!({ "ports": ports, "subscribers": subscribers, "sps": sps }));
         if ports > 0 {
             printer.line(format!("{ports} ports will be skipped: those of other provinces, and those that are known"));
         }

@@ -248,7 +248,7 @@ mod tests {
         let (file, entry) = manifest.listed().next().expect("a file");
         for (commas, code) in [(8_000, "invalid_header"), (100_000, "line_too_long")] {
             let line = format!("{}\n", ",".repeat(commas));
-            let errors = Header::parse(file, entry, line.as_bytes()).err().expect("an invalid header");
+            let errors = Header::parse(file, entry, line.as_bytes()).expect_err("an invalid header");
             assert!(errors.len() <= 2 * file.columns().len() && errors[0].code == code, "{} errors", errors.len());
         }
     }
