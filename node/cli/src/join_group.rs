@@ -22,8 +22,8 @@ use super::{Failure, Printer};
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Number of polls between two lines of progress.
 const POLLS_PER_LINE: u32 = 20;
-/// Number of log entries that the new node may have left to apply when it becomes a voter.
-const UNAPPLIED_ENTRIES_MAX: u64 = 1_000;
+/// Number of consecutive polls without the new node's applied index after which it becomes a voter anyway.
+const FAILED_POLLS_MAX: u32 = 20;
 
 pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
@@ -101,7 +101,10 @@ fn wait_until_caught_up(group: &Group, via: &str, number: u64, printer: &mut Pri
         let replicas = group.send(via, &endpoints::cluster())?.replicas;
         let learner = replicas.iter().find(|replica| replica.node == number);
         let learner = learner.ok_or_else(|| Failure::check(format!("replica {number} was removed from the group")))?;
-        let Some(work) = remaining_transfer(learner).or_else(|| remaining_replay(group, via, number)) else { break };
+        let Some(work) = remaining_transfer(learner) else {
+            wait_until_applied(group, via, number, learner.replicated.unwrap_or_default(), printer);
+            break;
+        };
         if poll == 0 {
             printer.line(format!("replica {number} {work}"));
         }
@@ -125,12 +128,27 @@ fn remaining_transfer(learner: &ReplicaInfo) -> Option<String> {
     }
 }
 
-/// Describes the entries that replica `number` has received and not applied. Returns `None` if they are few, or if the
-/// replica does not say: it can vote without having applied them.
-fn remaining_replay(group: &Group, via: &str, number: u64) -> Option<String> {
-    let log = group.get_once(via, endpoints::cluster_of(number)).ok()?.log;
-    let left = log.committed.saturating_sub(log.applied);
-    (left > UNAPPLIED_ENTRIES_MAX).then(|| format!("is applying the log: {left} entries are left"))
+/// Polls until replica `number` has applied entry `index`, because as a leader it would serve nothing before. A few
+/// entries of an import can take minutes. A replica that does not report its progress can still vote.
+fn wait_until_applied(group: &Group, via: &str, number: u64, index: u64, printer: &mut Printer) {
+    let mut failed_polls = 0;
+    for poll in (1..=POLLS_PER_LINE).cycle() {
+        match group.get_once(via, endpoints::cluster_of(number)) {
+            Ok(cluster) if cluster.log.applied >= index => return,
+            Ok(cluster) => {
+                failed_polls = 0;
+                if poll == POLLS_PER_LINE {
+                    let left = index - cluster.log.applied;
+                    printer.line(format!("replica {number} is applying the log: {left} entries are left"));
+                }
+            }
+            Err(failure) if failed_polls == FAILED_POLLS_MAX => {
+                return printer.line(format!("replica {number} may still be applying the log: {failure}"));
+            }
+            Err(_) => failed_polls += 1,
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
 }
 
 fn member_of(settings: &Settings) -> MemberSettings {
