@@ -164,18 +164,15 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
         let rows = filter.candidates(&state, &reader);
         let is_wanted = |row: &&WorkOrder| filter.is_wanted(&state, row, &reader, now);
         let id_of = |row: &&WorkOrder| row.id.to_string();
-        // The pages of several provinces can be merged only if each is full or the last.
-        let (page, next_cursor) = if asks_provinces || call.is_forwarded() {
-            cursor::take_page(rows.filter(is_wanted), filter.limit, id_of)
-        } else {
-            cursor::scan_page(rows, filter.limit, is_wanted, id_of)
-        };
+        let (page, next_cursor) = cursor::scan_page(rows, filter.limit, is_wanted, id_of);
         let describe =
             |row: &WorkOrder| Some((filter.position(row.id), None, documents::summary(&state, row, &reader, now)?));
         (page.into_iter().filter_map(describe).collect::<Vec<_>>(), next_cursor)
     };
     let mut missing_provinces = Vec::new();
-    let mut has_more = next_cursor.is_some();
+    let parse = |cursor: Option<String>| cursor?.parse::<WorkOrderId>().ok();
+    // The places at which the provinces have stopped searching.
+    let mut stops = Vec::from_iter(parse(next_cursor));
     if asks_provinces {
         let provinces = api.other_provinces();
         for (province, reply) in api.ask_provinces::<WorkOrderListResponse>(call, &provinces, call.target()).await {
@@ -183,18 +180,19 @@ pub(super) async fn page(api: &ApiState, call: &ApiRequest, query: &Query) -> Ha
                 missing_provinces.push(province.into());
                 continue;
             };
-            has_more |= reply.next_cursor.is_some();
             // A province can list only its own work orders, and cannot move the cursor back.
+            let is_valid = |id: &WorkOrderId| id.province() == Some(province) && filter.is_after_cursor(*id);
+            stops.extend(parse(reply.next_cursor).filter(is_valid));
             rows.extend(reply.work_orders.into_iter().take(filter.limit).filter_map(|row| {
                 let id = row.work_order_id.value();
-                (id.province() == Some(province) && filter.is_after_cursor(id))
-                    .then(|| (filter.position(id), Some(province), row))
+                is_valid(&id).then(|| (filter.position(id), Some(province), row))
             }));
         }
     }
-    has_more |= rows.len() > filter.limit;
+    let is_cut = rows.len() > filter.limit;
     let work_orders = merged_page(rows, filter.limit);
-    let last = work_orders.last().filter(|_| has_more).map(|row| row.work_order_id.to_string());
-    let next_cursor = if asks_provinces { last } else { next_cursor };
+    stops.extend(work_orders.last().filter(|_| is_cut).map(|row| row.work_order_id.value()));
+    // The next page begins at the earliest stop, so it may repeat rows of another province but misses none.
+    let next_cursor = stops.into_iter().min_by_key(|id| filter.position(*id)).map(|id| id.to_string());
     Ok(response::found(&WorkOrderListResponse { work_orders, next_cursor, missing_provinces }))
 }
