@@ -234,6 +234,7 @@ class TestThreeNodes:
             started = time.monotonic()
             new = province.replace(dead, wait=functools.partial(province.wait_for_exit, "the new replica votes"))
             province.say(f"replica {new} votes in place of {dead} after {time.monotonic() - started:.0f} s:\n{Path('join.log').read_text()}")
+            assert "may still be applying" not in Path("join.log").read_text()
             province.wait("the new replica has the journal", lambda: province.read_as_operator("/v1/storage", new)["journal"]["missing_bytes"] == 0)
             province.say(f"replica {new} has the journal after {time.monotonic() - started:.0f} s")
         province.say(f"{len(load.acknowledged)} purchases in {load.seconds:.0f} s; retried {dict(load.retried)}, failed {len(load.failed)}")

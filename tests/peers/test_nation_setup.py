@@ -87,7 +87,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
         joining = pool.submit(run, join)
         until("the new node's configuration is written", TIMEOUT, lambda: Path(new.config).exists() or joining.done())
         start(new)
-        joining.result()
+        assert "may still be applying" not in joining.result()
     expect("the repeated command", run(join).splitlines()[-1][:16], "replica 4 votes;")
     stop("51")
     for node, host in zip(nodes["51"], hosts["51"]):

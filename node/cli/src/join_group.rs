@@ -102,7 +102,7 @@ fn wait_until_caught_up(group: &Group, via: &str, number: u64, printer: &mut Pri
         let learner = replicas.iter().find(|replica| replica.node == number);
         let learner = learner.ok_or_else(|| Failure::check(format!("replica {number} was removed from the group")))?;
         let Some(work) = remaining_transfer(learner) else {
-            wait_until_applied(group, via, number, learner.replicated.unwrap_or_default(), printer);
+            wait_until_applied(group, learner, printer);
             break;
         };
         if poll == 0 {
@@ -128,12 +128,15 @@ fn remaining_transfer(learner: &ReplicaInfo) -> Option<String> {
     }
 }
 
-/// Polls until replica `number` has applied entry `index`, because as a leader it would serve nothing before. A few
-/// entries of an import can take minutes. A replica that does not report its progress can still vote.
-fn wait_until_applied(group: &Group, via: &str, number: u64, index: u64, printer: &mut Printer) {
+/// Polls until `learner` has applied the entries that it has now, because as a leader it would serve nothing before. A
+/// few entries of an import can take minutes. A replica that does not report its progress can still vote.
+fn wait_until_applied(group: &Group, learner: &ReplicaInfo, printer: &mut Printer) {
+    let number = learner.node;
+    let index = learner.replicated.unwrap_or_default();
     let mut failed_polls = 0;
     for poll in (1..=POLLS_PER_LINE).cycle() {
-        match group.get_once(via, endpoints::cluster_of(number)) {
+        // No node forwards a probe, so this is the learner's own view.
+        match group.get_once(&learner.http_url, endpoints::cluster()) {
             Ok(cluster) if cluster.log.applied >= index => return,
             Ok(cluster) => {
                 failed_polls = 0;
