@@ -290,7 +290,9 @@ def test_day_is_certified_and_covered_once_the_money_arrives(migration):
     site.checker = migration.staff.user("qian")["MPSS_TOKEN"]
     site.approved("PUT /v1/accounting-policy", site.finance, {"custody_account": {"name": "移动支付平台", "bank": "102100099996", "number": CUSTODY_ACCOUNT}})
     site.approved("PUT /v1/agreements/custody", site.finance, {})
-    site.start_day(FIRST_DAY + datetime.timedelta(1))
+    # At this hour the platform nets without a province that is still replaying its log, so it starts last.
+    site.start_day(FIRST_DAY + datetime.timedelta(1), without="00")
+    site.nation.start("00", 1)
     # The company pays in the SP's debt as well, because that is no cover either.
     balance = owed + 2500
     lines = [Line(kind, "", "", f"{FIRST_DAY}T12:00:00+08:00", balance, 0, "done", FIRST_DAY) for kind in ("opening", "closing")]

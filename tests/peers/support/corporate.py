@@ -83,10 +83,10 @@ class Site:
     def token(self, user, role):
         return self.staff.cli(f"token create script-{uuid.uuid4().hex[:8]} --role {role}", **user)[0]
 
-    def start_day(self, day, at="09:00"):
+    def start_day(self, day, at="09:00", without=None):
         self.ismp.request_ok("PUT /simulator/clock", None, {"at": f"{day}T{at}:00+08:00"})
         self.bank.set_day(day)
-        self.nation.start_day(day, at=at)
+        self.nation.start_day(day, at=at, without=without)
 
     def read(self, path):
         return self.nodes.request_ok(f"GET {path}", self.finance)
