@@ -220,6 +220,9 @@ def is_non_schema_error(problem, case):
     if case.path.startswith("/v1/persons/{id}") and code == "invalid_id":
         # The id is a customer code.
         return True
+    if case.path == "/v1/cluster/reencrypt" and code == "invalid_id":
+        # The cursor is a customer code.
+        return field == "cursor"
     if case.media_type == "text/csv":
         # The columns of a CSV body are described only in prose.
         return code in ("unknown_field", "duplicate_field") or code in NON_SCHEMA_ERRORS

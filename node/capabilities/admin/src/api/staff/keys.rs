@@ -126,7 +126,7 @@ fn has_encrypted_value(command: &Command) -> bool {
     post, path = "/v1/cluster/reencrypt", tag = "operation", operation_id = "reencrypt_vault",
     params((
         "cursor" = Option<String>, Query, description = "`next_cursor` of the previous response",
-        pattern = "^[0-9]{13}$", example = "4400000000012",
+        pattern = "^[0-9]{13}$", example = "4400000000016",
     )),
     responses((status = 200, description = "The batch is re-encrypted", body = ReencryptionResult)),
 )]
