@@ -88,6 +88,8 @@ fn commands() -> Vec<CommandEnvelope> {
                 location: ProvinceId::NATIONAL,
                 product: id::<ProductId>(2),
                 quantity: 3,
+                amount: None,
+                reference: None,
                 account: AccountSelector::Kind(AccountKind::StoredValue),
                 channel: Channel::App,
                 password_check: Some(password_check),

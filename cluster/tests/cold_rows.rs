@@ -72,7 +72,8 @@ async fn purchase_at(replica: &Replica) -> CommandEnvelope {
     let title = "song".into();
     let application = Application::PayPerUse;
     let scope = Scope::Local;
-    let terms = Terms { sp, title, application, scope, price: amount, delivery_deadline_ms: 60_000 };
+    let terms =
+        Terms { sp, title, application, scope, price: amount, has_open_amount: false, delivery_deadline_ms: 60_000 };
     let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
     let Outcome::Product(product) = apply(upload).await else { panic!("not uploaded") };
     apply(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
@@ -84,6 +85,8 @@ async fn purchase_at(replica: &Replica) -> CommandEnvelope {
         location: province(),
         product,
         quantity: 1,
+        amount: None,
+        reference: None,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
         password_check: Some(PasswordCheck { verifier_version: 1, matches: true, by_owner: false }),

@@ -150,6 +150,7 @@ fn sell_something(machine: &mut Machine) -> ProductId {
         application: Application::Lottery,
         scope: Scope::Local,
         price: Money::fen(1),
+        has_open_amount: false,
         delivery_deadline_ms: 3_600_000,
     };
     let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
@@ -204,6 +205,8 @@ fn purchase(msisdn: Msisdn, province: ProvinceId, product: ProductId) -> Command
         location: province,
         product,
         quantity: 1,
+        amount: None,
+        reference: None,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
         password_check: Some(PasswordCheck { verifier_version: 1, matches: true, by_owner: false }),

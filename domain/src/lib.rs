@@ -63,10 +63,12 @@ pub use base::ids::{
     AccountId, AdjustmentId, AnyId, ApprovalId, AwardId, BindingId, BindingRequestId, CallId, CorporateId,
     CustomerCode, DifferenceId, DisputeId, EffectId, LayoutName, Msisdn, OrderId, PayerId, PaymentId, PayoutFileId,
     ProductId, ProductReference, ProvinceId, RailName, RecordPosition, RefundId, ReversalId, RunId, SettlementId,
-    SpApplicationId, SpId, TopUpId, TransferId, UppNumber, WithdrawalId, WorkOrderId, half_width, without_grouping,
+    SpApplicationId, SpId, TopUpId, TransferId, UppNumber, WithdrawalId, WorkOrderId,
 };
 pub use base::money::Money;
 pub use base::month::Month;
+pub use base::notation::{half_width, national_number, without_grouping};
+pub use base::order_reference::OrderReference;
 pub use base::product_code::ProductCode;
 pub use base::refusal::Refusal;
 pub use base::time::{BusinessDay, LogTime};

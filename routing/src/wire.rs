@@ -299,6 +299,7 @@ pub fn refusal_to_wire(refusal: Refusal) -> (u16, Option<String>) {
         Refusal::QuotaExceeded(QuotaLimit { quota, limit }) => Some(format!("{}={limit}", quota.key())),
         Refusal::NotVisible(reason) => Some(reason.name().to_owned()),
         Refusal::PayoutDebited(id) | Refusal::PayoutAccountFailed(id) => Some(id.to_string()),
+        Refusal::ReferenceUsed(order) => order.map(|id| id.to_string()),
         _ => None,
     };
     (refusal.number(), detail)
@@ -317,6 +318,9 @@ pub fn refusal_from_wire(number: u16, detail: Option<&str>) -> Option<Refusal> {
     if number == Refusal::NotVisible(HiddenReason::NotVisiting).number() {
         let name = detail?;
         return HIDDEN_BECAUSE.into_iter().find(|reason| reason.name() == name).map(Refusal::NotVisible);
+    }
+    if number == Refusal::ReferenceUsed(None).number() {
+        return detail.map(str::parse).transpose().ok().map(Refusal::ReferenceUsed);
     }
     if let Some((key, limit)) = detail.and_then(|detail| detail.split_once('=')) {
         let quota = *Quota::ALL.iter().find(|quota| quota.key() == key)?;
@@ -458,7 +462,8 @@ mod tests {
     fn every_refusal() -> Vec<Refusal> {
         let id = "N20260101120000000-44-00001".parse().expect("a settlement id");
         let quota = Refusal::QuotaExceeded(QuotaLimit { quota: Quota::ProvinceCredits, limit: 7 });
-        let with_data = [quota, Refusal::PayoutDebited(id), Refusal::PayoutAccountFailed(id)];
+        let used = Refusal::ReferenceUsed(Some("O20260101120000000-44-00001".parse().expect("an order id")));
+        let with_data = [quota, used, Refusal::PayoutDebited(id), Refusal::PayoutAccountFailed(id)];
         let mut all = Vec::new();
         for (number, _) in Refusal::TABLE {
             if *number == Refusal::PasswordLocked(LogTime(0)).number() {

@@ -327,7 +327,7 @@ class Shop:
     """The merchant's console, with a web till and a printed sign that were registered there."""
 
     def __init__(self, site, browser):
-        self.site, self.browser, self.product = site, browser, site.product("300.00")
+        self.site, self.browser, self.product = site, browser, site.product("300.00", open_amount=True)
         self.console, self.portal = sign_in_staff(site, browser, 2, "zhu", f"sp --sp {site.sps[HOME]}"), site.nation.client(HOME, 1, PORTAL).url
         self.till, self.sign = self.register("portal", "一号收银台"), self.register("sign", "东门")
 
@@ -395,6 +395,29 @@ def test_both_codes_are_read_from_a_screenshot_and_pay_once_at_the_till_page(sit
     confirm(browser, "#sale", "/refund", amount="3.50", reason="多收")
     browser.screenshot("till-refunded")
     line.wait_for_balance("480.00")
+
+
+@pytest.mark.parametrize("presses_enter", [False, True])
+def test_cashier_types_the_amount_and_scans_without_touching_the_mouse(site, browser, shop, presses_enter):
+    def type_line(keys):
+        field = browser.driver.switch_to.active_element
+        field.send_keys(keys + "\n")
+        until("the page after Enter", TIMEOUT, lambda: browser.is_stale(field))
+
+    def wait_for_focus(name):
+        until(f"the focus in {name}", TIMEOUT, lambda: browser.find(f"{CHARGE} [name={name}]:focus"))
+
+    [line] = Customer(site, "basic", "500.00").lines
+    shop.open_till()
+    scan = "]C0" + line.payment_code("42.00")
+    wait_for_focus("amount")
+    if presses_enter:
+        type_line("12.50")
+        wait_for_focus("payment_code")
+        type_line(scan)
+    else:
+        type_line("12.50" + scan)
+    expect("the result, and the balance", (shop.result(), line.balance()), ("paid", "487.50"))
 
 
 def test_cashier_reverses_a_sale_whose_answer_is_lost(site, browser, shop):

@@ -47,7 +47,7 @@ impl Sample {
             let body = if count.is_multiple_of(2) {
                 let (award, order) = (AwardId::from_bits(1), OrderId::from_bits(index));
                 let event = SpEvent::Award { award, order, status: AwardStatus::Crediting };
-                JournalBody::SpEventPublished { sp: SpId::from_bits(SP), number: count / 2, event }
+                JournalBody::SpEventPublished { sp: SpId::from_bits(SP), number: count / 2, event, reference: None }
             } else {
                 JournalBody::PaidOutBy { account: AccountId::from_bits(index), agent: "a".repeat(32) }
             };

@@ -95,6 +95,7 @@ fn sample_state() -> State {
         application: Application::PayPerUse,
         scope: Scope::Local,
         price: Money::yuan(2),
+        has_open_amount: false,
         delivery_deadline_ms: 90_000,
     };
     let Outcome::Product(product) =
@@ -111,6 +112,8 @@ fn sample_state() -> State {
         location: province(44),
         product,
         quantity: 3,
+        amount: None,
+        reference: None,
         account: STORED_VALUE,
         channel: Channel::App,
         password_check: Some(RIGHT),

@@ -9,6 +9,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::base::bank_name::BankName;
 use crate::base::digits::Digits;
+use crate::base::notation::national_number;
 use crate::base::time::{IdError, LogTime, civil, from_civil};
 
 /// A province by its GB/T 2260 two-digit code; `00` is the national platform.
@@ -199,18 +200,18 @@ impl fmt::Debug for Msisdn {
 }
 
 impl Msisdn {
-    /// Parses a number leniently: accepts spaces, dashes, dots, brackets, full-width digits, invisible formatting
-    /// characters and `00` for `+`. Returns `None` if it is not a subscriber number.
+    /// Parses a number from a person, a file or a network, in any notation that [`national_number`] reads. Returns
+    /// `None` if it is not a mobile number.
     #[must_use]
     pub fn parse_lenient(text: &str) -> Option<Self> {
-        let bare = without_grouping(text);
-        bare.strip_prefix("00").unwrap_or(&bare).parse().ok()
+        // Files have millions of plain numbers, which need no allocation.
+        text.parse().ok().or_else(|| national_number(text).filter(|digits| digits.len() == 11)?.parse().ok())
     }
 }
 
 impl FromStr for Msisdn {
     type Err = IdError;
-    /// Accepts and strips the prefixes `tel:`, `+86` and `86`.
+    /// Parses the syntax of the API: 11 digits, optionally after `tel:`, `+86` and `86`.
     fn from_str(text: &str) -> Result<Self, IdError> {
         const WHAT: IdError = IdError("a subscriber number has 11 digits and starts with 1");
         let text = text.strip_prefix("tel:").unwrap_or(text);
@@ -220,28 +221,6 @@ impl FromStr for Msisdn {
             return Err(WHAT);
         }
         text.parse().ok().and_then(Self::new).ok_or(WHAT)
-    }
-}
-
-/// Normalises typed or pasted digits: converts full-width characters to ASCII and removes separators such as spaces,
-/// dashes, dots, brackets and bidirectional marks. Other characters are kept.
-#[must_use]
-pub fn without_grouping(text: &str) -> String {
-    let groups = |letter: char| {
-        let is_dash = matches!(letter, '-' | '\u{2010}'..='\u{2015}' | '\u{2212}');
-        let is_invisible = matches!(letter, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}');
-        letter.is_whitespace() || letter.is_control() || is_dash || is_invisible || ".()。".contains(letter)
-    };
-    text.chars().map(half_width).filter(|letter| !groups(*letter)).collect()
-}
-
-/// Converts a full-width character to its ASCII equivalent; returns other characters unchanged.
-#[must_use]
-pub fn half_width(letter: char) -> char {
-    match letter {
-        '\u{ff01}'..='\u{ff5e}' => char::from_u32(u32::from(letter) - 0xfee0).unwrap_or(letter),
-        '\u{3000}' => ' ',
-        _ => letter,
     }
 }
 
@@ -482,8 +461,6 @@ external_ids! {
     SpKeyId "a key id has 1 to 32 printable ASCII characters without spaces";
     /// Name of a counterparty's file layout.
     LayoutName "a layout's name has 1 to 32 printable ASCII characters without spaces";
-    /// A till's own name for a sale.
-    SaleReference "a sale's reference has 1 to 32 printable ASCII characters without spaces";
 }
 
 /// A number below `u64::MAX`. It is stored plus one, so that an `Option` of it needs no tag.
@@ -669,12 +646,20 @@ pub enum RailName {
     NamedBankRealTime(BankName),
     /// Like [`Self::BankPreFreeze`], at an additional bank.
     NamedBankPreFreeze(BankName),
+    /// 通信账户: the phone bill, charged by the online charging system (OCS) over Diameter.
+    Ocs,
 }
 
 impl RailName {
     /// All rails that move subscribers' money, except those of additional banks.
-    pub const ALL: [Self; 5] =
-        [Self::Communication, Self::BankRealTime, Self::BankPreFreeze, Self::Recharge, Self::Upp];
+    pub const ALL: [Self; 6] =
+        [Self::Communication, Self::BankRealTime, Self::BankPreFreeze, Self::Recharge, Self::Upp, Self::Ocs];
+
+    /// Returns `true` if the rail charges phone bills.
+    #[must_use]
+    pub const fn is_phone_bill(self) -> bool {
+        matches!(self, Self::Communication | Self::Ocs)
+    }
 
     /// Returns the name of the additional bank that operates this rail, if one does.
     #[must_use]
@@ -695,6 +680,7 @@ impl RailName {
             Self::Recharge => "recharge",
             Self::Upp => "upp",
             Self::Custody => "custody",
+            Self::Ocs => "ocs",
         }
     }
 }

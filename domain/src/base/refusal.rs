@@ -11,7 +11,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::hidden_reason::HiddenReason;
-use crate::base::ids::SettlementId;
+use crate::base::ids::{OrderId, SettlementId};
 use crate::base::quota::QuotaLimit;
 use crate::base::refusal_macro::{RefusalInfo, refusals};
 use crate::base::time::LogTime;
@@ -136,6 +136,18 @@ refusals! {
     /// The other side did not respond before the timeout; the payment was cancelled.
     Unresolved = 6011 "unresolved" retry "交易超时未完成，已撤销"
         "The home province did not respond in time; the payment was cancelled.";
+    /// The SP already has an order with this reference. Names the order if the caller may read it.
+    ReferenceUsed(Option<OrderId>) = 6012 "reference_used" never "商户订单号已使用，请查询原订单"
+        "The SP already has an order with this reference, and nothing was charged. Query that order, or use a new reference.";
+    /// An open amount exceeds the product's price.
+    AmountAbovePrice = 6013 "amount_above_price" never "金额超过该商品的单笔收款上限"
+        "The amount is above the product's price, which is the most that one sale can take.";
+    /// The amount differs from the price of a product that is not approved for open amounts.
+    AmountNotOpen = 6014 "amount_not_open" never "该商品未开通自定金额，只能按商品价格收款"
+        "The product is sold only at its price. Omit amount, or submit the product for review with open_amount.";
+    /// Only a pay-per-use product with a price can have an open amount.
+    OpenAmountInvalid = 6015 "open_amount_invalid" never "仅价格大于零的便捷支付类商品可开通自定金额"
+        "open_amount needs the application pay_per_use and a price above zero, which is the highest amount.";
 
     /// Payer and payee are the same.
     PayerIsPayee = 7001 "payer_is_payee" never "不能向自己转账" "Payer and payee are the same.";
@@ -978,12 +990,6 @@ refusals! {
     /// The sale was reversed before it was paid, by its till or because the till's answer was due.
     SaleReversed = 14604 "sale_reversed" never "本笔收款已冲正，不会扣款，请重新收款"
         "The sale was reversed and takes no money. Start a new sale with a new reference and a new payment code.";
-    /// The till has used the reference for another sale.
-    SaleReferenceUsed = 14605 "sale_reference_used" never "收款流水号已使用，请查询原交易"
-        "The till already has a sale with this reference. Query that sale, or use a new reference.";
-    /// An open amount exceeds the product's price.
-    AmountAbovePrice = 14606 "amount_above_price" never "金额超过该商品的单笔收款上限"
-        "The amount is above the product's price, which is the most that one sale can take.";
     /// The subscriber's daily limit for payments at printed signs would be exceeded.
     SignLimitExceeded = 14607 "sign_limit_exceeded" never "超过当日扫收款码付款的限额，请改为出示付款码"
         "The daily limit for payments at printed signs would be exceeded. Show a payment code instead.";

@@ -7,6 +7,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::base::encoding;
 use crate::base::ids::{BillNumber, DrawId, ProductId, ProvinceId, SpId, UppNumber};
+use crate::base::order_reference::OrderReference;
 use crate::base::table::Table;
 use crate::rails::recharge::RechargeCard;
 
@@ -32,6 +33,8 @@ pub enum NaturalKey {
     Award(u128),
     /// A draw, which finds all of its bets, including those in memory.
     Draw(ProductId, DrawId),
+    /// An SP's reference, which finds its order.
+    Reference(SpId, OrderReference),
 }
 
 impl NaturalKey {

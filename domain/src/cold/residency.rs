@@ -41,9 +41,21 @@ fn natural_key_of(state: &State, command: &Command) -> Option<NaturalKey> {
     })
 }
 
+/// Returns the SP's reference by which the rule of `command` looks for an order.
+fn reference_in(state: &State, command: &Command) -> Option<NaturalKey> {
+    Some(match command {
+        Command::PlaceOrder(purchase) => {
+            let reference = **purchase.reference.as_ref()?;
+            NaturalKey::Reference(state.product(purchase.product)?.terms().sp, reference)
+        }
+        Command::ReverseSale(sale) => NaturalKey::Reference(state.terminal(sale.terminal)?.terms.sp, sale.reference),
+        _ => return None,
+    })
+}
+
 fn keys_of_command(state: &State, command: &Command) -> Vec<u64> {
     let mut keys = keys_in(state, command, Age::Old);
-    if let Some(natural) = natural_key_of(state, command) {
+    for natural in natural_key_of(state, command).into_iter().chain(reference_in(state, command)) {
         keys.extend(keys_of_natural(state, natural));
     }
     keys

@@ -14,6 +14,7 @@ use crate::accounts::withdrawal::Withdrawal;
 use crate::base::encoding;
 use crate::base::ids::{ApprovalId, AwardId, CallId, EffectId, IssuedId, OrderId, TerminalId};
 use crate::base::money::Money;
+use crate::base::order_reference::OrderReference;
 use crate::base::table::Table;
 use crate::base::time::BusinessDay;
 use crate::fulfilment::bills::{Bill, BillPayment};
@@ -114,6 +115,7 @@ evicted_rows! {
         AwardOfBet(AwardId) by own in lottery.awards.bets;
         Cards(Vec<CardSerial>) by own in pin_cards.assigned;
         Terminal(TerminalId) by own in compliance.tills.of_order;
+        Reference(OrderReference) by own in orders.references;
     }
     Money {
         Payment(Payment) by payment in orders.payments;
@@ -149,6 +151,7 @@ fn gather(state: &mut State, ids: Ids, part: Part, mode: Mode, to: &mut impl FnM
                 events.push(order.payment.bits());
             }
             EvictedRow::Bill(bill) => naturals.extend(sp.map(|sp| NaturalKey::Bill(sp, bill.number))),
+            EvictedRow::Reference(own) => naturals.extend(sp.map(|sp| NaturalKey::Reference(sp, own))),
             EvictedRow::Payment(row) if row.id.bits() == ids.key => {
                 let refunds = row.refunds.iter().map(|(id, _)| id.bits());
                 events.extend(refunds.chain(row.reversal.map(IssuedId::bits)).chain([ids.key]));
@@ -208,6 +211,7 @@ fn gather_index(state: &mut State, ids: Ids, natural: NaturalKey, mode: Mode) ->
         NaturalKey::Bill(sp, number) => of(&mut state.bills.held, (sp, number), ids.key, mode),
         NaturalKey::RechargeCard(card) => of(&mut state.rails.recharges.cards, card, ids.key, mode),
         NaturalKey::Award(digest) => of(&mut state.lottery.awards.references, digest, ids.key, mode),
+        NaturalKey::Reference(sp, own) => mode.of(&mut state.orders.by_reference, &(sp, own, ids.own())).is_some(),
         NaturalKey::UppOrder(_) | NaturalKey::Draw(..) => false,
     }
 }
@@ -217,6 +221,7 @@ fn put_index(state: &mut State, ids: Ids, natural: NaturalKey) {
         NaturalKey::Bill(sp, number) => drop(state.bills.held.insert((sp, number), ids.own())),
         NaturalKey::RechargeCard(card) => drop(state.rails.recharges.cards.insert(card, ids.own())),
         NaturalKey::Award(digest) => drop(state.lottery.awards.references.insert(digest, ids.own())),
+        NaturalKey::Reference(sp, own) => drop(state.orders.by_reference.insert((sp, own, ids.own()), ())),
         NaturalKey::UppOrder(_) | NaturalKey::Draw(..) => {}
     }
 }

@@ -116,6 +116,7 @@ pub use crate::nation::custody::AdoptCustodyAccount;
 pub use crate::nation::reports::{RecordReport, RemoveProvince};
 pub use crate::number_plan::install::InstallNumberPlan;
 pub use crate::number_plan::port_files::{ApplyPorts, ImportPortFile};
+pub use crate::orders::by_phone::steps::{ClosePhoneOrder, OpenPhoneOrder};
 pub use crate::orders::confirmation::reply::Confirm;
 pub use crate::orders::delivery::RecordDeliveries;
 pub use crate::orders::incident::RefundIncident;
@@ -123,7 +124,7 @@ pub use crate::orders::pay::{CapturePayment, RefundPayment, ReversePayment};
 pub use crate::orders::pay_request::{PayRequest, PaymentKind};
 pub use crate::orders::record_payment::{RecordCapture, RecordHold, RecordPayment};
 pub use crate::orders::refund::{RecordRefund, RefundOrder};
-pub use crate::orders::reservation::ChargeReservation;
+pub use crate::orders::reservation::{ChargeReservation, ReservedPart};
 pub use crate::orders::reversal::{AbandonPayment, RecordReversal, ReverseOrder};
 pub use crate::orders::{Purchase, PurchaseKind};
 pub use crate::policy::{ApplyPolicy, CancelPolicyChange};
@@ -470,6 +471,8 @@ commands! {
     staff ApplyImportPage(Box<ApplyImportPage>) => crate::migration::imports::apply_page;
     staff CancelImport(CancelImport) => crate::migration::imports::cancel_import;
     plain ReplaceLegacyPassword(Box<ReplaceLegacyPassword>) => accounts::legacy_password::replace;
+    plain OpenPhoneOrder(OpenPhoneOrder) => orders::by_phone::steps::open;
+    plain ClosePhoneOrder(ClosePhoneOrder) => orders::by_phone::steps::close;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

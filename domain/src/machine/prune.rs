@@ -144,7 +144,7 @@ fn prune_transaction(state: &mut State, key: u64, before: LogTime) -> Status {
 mod tests {
     use super::*;
     use crate::base::ids::{ProvinceId, TerminalId};
-    use crate::compliance::tills::{SALE_RETENTION_MS, SaleRecord, sales};
+    use crate::compliance::tills::{SALE_RETENTION_MS, sales};
 
     #[test]
     fn more_expired_sales_than_one_page_are_pruned_without_a_pause() {
@@ -152,12 +152,12 @@ mod tests {
         state.now = LogTime(1_795_399_200_000);
         for number in 0..=ROWS_PER_TICK_MAX {
             let reference = number.to_string().parse().expect("a reference");
-            sales::record_reference(&mut state, TerminalId::from_bits(1), reference, SaleRecord::Cancelled);
+            sales::cancel_reference(&mut state, TerminalId::from_bits(1), reference);
         }
         state.now = state.now.plus_ms(SALE_RETENTION_MS + 1);
         prune(&mut state);
-        assert_eq!((state.compliance.tills.references.len(), prune_due(&state)), (1, Some(state.now)));
+        assert_eq!((state.compliance.tills.cancelled.len(), prune_due(&state)), (1, Some(state.now)));
         prune(&mut state);
-        assert_eq!((state.compliance.tills.references.len(), prune_due(&state)), (0, None));
+        assert_eq!((state.compliance.tills.cancelled.len(), prune_due(&state)), (0, None));
     }
 }

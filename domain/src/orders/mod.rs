@@ -1,5 +1,6 @@
 //! Orders and their life cycle, kept in the serving province (source §5.3).
 
+pub mod by_phone;
 pub mod confirmation;
 pub(crate) mod debit;
 pub(crate) mod delivery;
@@ -13,6 +14,7 @@ pub mod payment;
 pub(crate) mod progress;
 pub(crate) mod purchase;
 pub(crate) mod record_payment;
+pub(crate) mod references;
 pub(crate) mod refund;
 pub(crate) mod reservation;
 pub(crate) mod reversal;
@@ -28,6 +30,7 @@ use crate::base::ids::{
 };
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
+use crate::base::order_reference::OrderReference;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
@@ -35,13 +38,17 @@ use crate::compliance::tills::TillSale;
 use crate::fulfilment::bills::Bill;
 use crate::number_plan::visibility::Scope;
 use crate::orders::confirmation::ConfirmationRequest;
-use crate::products::ProductRef;
+use crate::products::{ProductRef, Terms};
 
 /// The orders that this province serves and the payments of its subscribers.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct OrderRows {
     pub(crate) by_id: Table<OrderId, Order, 64>,
     pub(crate) payments: Table<PaymentId, payment::Payment, 64>,
+    /// The SP's reference of each order that has one.
+    pub(crate) references: Table<OrderId, OrderReference, 32>,
+    /// Index of `references`. A reference that is used again after the retention period may list several orders.
+    pub(crate) by_reference: Table<(SpId, OrderReference, OrderId), (), 32>,
     /// The effect that forwards each refund in flight.
     pub(crate) refund_effects: Table<RefundId, EffectId, 64>,
     /// The refunds that wait, each with its approval request.
@@ -53,6 +60,7 @@ pub(crate) struct OrderRows {
     /// Orders that only reserve funds in the home province, until they are charged or released.
     pub(crate) reservations: Table<OrderId, (), 64>,
     pub(crate) confirmations: confirmation::Confirmations,
+    pub(crate) by_phone: by_phone::PhoneOrders,
     /// By serving province, the highest payment id that was closed without a row.
     watermarks: Table<ProvinceId, PaymentId, 16>,
 }
@@ -231,8 +239,8 @@ pub enum OrderEvent {
     ConfirmationRequested,
     /// The money is held for the SP.
     Reserved,
-    /// This many units of the reservation were charged.
-    Charged(u32),
+    /// This much of the reservation was charged, in fen.
+    Charged(Money),
     /// A requested refund waits for the SP's funds or for a checker.
     RefundHeld(RefundId),
 }
@@ -299,7 +307,7 @@ pub struct Order {
     pub scope: Scope,
     /// Number of units.
     pub quantity: u32,
-    /// Price × quantity, in fen.
+    /// Price × quantity, or the amount of a bill or an open amount, in fen. A partial charge lowers it.
     pub amount: Money,
     /// The account that the buyer chose to pay from.
     pub account: AccountSelector,
@@ -315,7 +323,8 @@ pub struct Order {
     pub refund_pending: Money,
     /// Whether the sale is posted in the serving province's ledger, against the local debit or `due_from`.
     pub booked: bool,
-    /// Log time by which the SP must respond to the delivery request; zero if none was made.
+    /// Log time by which the SP must respond to the delivery request. Before that request it is zero, unless the
+    /// order is a reservation whose hold expires.
     pub deliver_by: LogTime,
     /// The effect whose response is pending (delivery, payment or reversal); 0 if none.
     pub pending_effect: EffectId,
@@ -461,6 +470,10 @@ pub struct Purchase {
     pub product: ProductId,
     /// Number of units.
     pub quantity: u32,
+    /// The amount of a single unit, in fen; `None` for the price. Only a product with an open amount takes a lower one.
+    pub amount: Option<Money>,
+    /// The SP's own number for the order.
+    pub reference: Option<Box<OrderReference>>,
     /// The account to pay from.
     pub account: AccountSelector,
     /// Sales channel.
@@ -491,8 +504,8 @@ pub enum PurchaseKind {
     Quoted(Money),
     /// A sale at a till, which a one-time payment code authorises.
     Till(Box<TillSale>),
-    /// A payment of this amount, in fen, at a printed sign, which the payment password authorises.
-    Sign(TerminalId, Money),
+    /// A payment at this printed sign, which the payment password authorises.
+    Sign(TerminalId),
 }
 
 impl PurchaseKind {
@@ -507,17 +520,7 @@ impl PurchaseKind {
     pub fn terminal(&self) -> Option<TerminalId> {
         match self {
             Self::Till(sale) => Some(sale.terminal),
-            Self::Sign(sign, _) => Some(*sign),
-            _ => None,
-        }
-    }
-
-    /// Returns the amount that was entered at a till or a sign, in fen. It replaces the product's price.
-    #[must_use]
-    pub fn open_amount(&self) -> Option<Money> {
-        match self {
-            Self::Till(sale) => sale.amount,
-            Self::Sign(_, amount) => Some(*amount),
+            Self::Sign(sign) => Some(*sign),
             _ => None,
         }
     }
@@ -530,6 +533,15 @@ impl PurchaseKind {
 }
 
 impl Purchase {
+    /// Returns the amount that the purchase requests for a product with these `terms`, in fen, or `None` on overflow.
+    #[must_use]
+    pub fn total(&self, terms: &Terms) -> Option<Money> {
+        match self.kind.bill() {
+            Some(bill) => Some(bill.amount),
+            None => self.amount.unwrap_or(terms.price).checked_mul(self.quantity),
+        }
+    }
+
     /// Returns the result of the password verification for a local buyer.
     ///
     /// # Errors

@@ -10,6 +10,7 @@ use crate::controls::Permit;
 use crate::fulfilment::lottery::draws;
 use crate::fulfilment::pin_cards;
 use crate::ledger::LedgerAccount;
+use crate::orders::payment::HOLD_MIN_MS;
 use crate::orders::{self, Order, OrderEvent, OrderStatus};
 use crate::rails::payment_calls;
 use crate::sps::events::{self, SpEvent};
@@ -22,7 +23,27 @@ use crate::state::timer::{Timer, TimerKind};
 const NEVER_SENT_MS: u64 = 86_400_000;
 
 /// Time an SP has to charge a reservation, in ms. Well below the time after which the home province captures a hold.
-pub const RESERVED_MS: u64 = 3_600_000;
+pub const RESERVED_MS: u64 = HOLD_MIN_MS / 2;
+
+/// Time between the end of an order's wait and the last moment for the capture of its hold, in ms. The result needs it to
+/// reach the home province.
+const RESULT_MARGIN_MS: u64 = 3_000;
+
+/// Returns the time by which an order must be delivered, so that its hold is still valid for the capture.
+fn hold_limit(state: &State, order: &Order) -> Option<LogTime> {
+    let capture_by =
+        if order.home == state.province { state.capture_by(order.payment) } else { state.entry.notes.capture_by };
+    let since_reservation = Some(order.deliver_by).filter(|at| *at != LogTime(0));
+    capture_by.map(|at| LogTime(at.0.saturating_sub(RESULT_MARGIN_MS))).or(since_reservation)
+}
+
+/// Returns the time after which neither the order's draw nor its hold allows a delivery.
+fn delivery_limit(state: &State, order: &Order) -> LogTime {
+    // The draw's closing time may have been moved forward since the bet was placed.
+    let draw = state.draw_of(order.id);
+    let closes_at = draw.and_then(|draw| Some(draws::closing_time(state, order.id)?.min(draw.closes_at)));
+    closes_at.into_iter().chain(hold_limit(state, order)).min().unwrap_or(LogTime(u64::MAX)).max(state.now)
+}
 
 /// Marks the order as delivered and captures its hold, if any.
 pub(crate) fn delivered(state: &mut State, order: &mut Order) {
@@ -49,13 +70,10 @@ pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline
         delivered(state, order);
         return;
     }
-    // The draw's closing time may have been moved forward since the bet was placed.
-    let draw = state.draw_of(order.id);
-    let closes_at = draw.and_then(|draw| Some(draws::closing_time(state, order.id)?.min(draw.closes_at)));
-    let closes_at = closes_at.unwrap_or(LogTime(u64::MAX)).max(state.now);
-    order.deliver_by = state.now.plus_ms(u64::from(delivery_deadline_ms)).min(closes_at);
-    // If the bet was paid after the draw closed, the SP is not notified and the next tick reverses the order.
-    let not_before = if closes_at == state.now { state.now.plus_ms(NEVER_SENT_MS) } else { state.now };
+    let limit = delivery_limit(state, order);
+    order.deliver_by = state.now.plus_ms(u64::from(delivery_deadline_ms)).min(limit);
+    // If the draw has closed or the hold is about to expire, the SP is not notified and the next tick reverses the order.
+    let not_before = if limit == state.now { state.now.plus_ms(NEVER_SENT_MS) } else { state.now };
     let webhook = Effect::DeliveryWebhook { sp: order.sp, order: order.id };
     order.pending_effect = state.add_effect_not_before(not_before, webhook);
     if not_before == state.now {
@@ -96,5 +114,9 @@ pub(crate) fn book_payment(state: &mut State, order: &mut Order) {
 pub(crate) fn order_reserved(state: &mut State, order: &mut Order) {
     orders::progress::order_event(state, order, OrderEvent::Reserved);
     order.wait_deadline = state.now.plus_ms(RESERVED_MS);
+    if hold_limit(state, order).is_some() {
+        order.deliver_by = delivery_limit(state, order);
+        order.wait_deadline = order.wait_deadline.min(order.deliver_by);
+    }
     state.timers.insert(Timer::new(order.wait_deadline, TimerKind::ReservationExpiry(order.id)), ());
 }

@@ -7,6 +7,9 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::{BusinessDay, LogTime};
 
+/// Minimum time for which a hold that was requested as such stays open, in ms.
+pub(crate) const HOLD_MIN_MS: u64 = 2 * 3_600_000;
+
 /// The status of a payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PaymentStatus {

@@ -11,10 +11,11 @@
 //! ([`Refusal::DuplicateRequest`]). The serving province then checks:
 //!
 //! 1. quantity and amount, including the maximum number of cards per order and the product's maximum bill amount:
-//!    [`Refusal::AmountOutOfRange`]. A free product is sold one unit at a time, and is never reserved.
+//!    [`Refusal::AmountOutOfRange`]. A free product is sold one unit at a time, and is never reserved. An open amount
+//!    is for one unit too.
 //! 2. the number: [`Refusal::UnknownNumber`], [`Refusal::ForeignOperator`], [`Refusal::NotHome`]
 //! 3. the product: [`Refusal::ProductNotFound`]; at a till or a sign, [`sales::check_sale`];
-//!    [`Refusal::ProductNotPublished`]
+//!    [`Refusal::ReferenceUsed`]; [`Refusal::ProductNotPublished`]; the stated amount: [`check_amount`]
 //! 4. its SP: [`Refusal::SpSuspended`], [`Refusal::TransactionNotAllowed`]
 //! 5. the scope: [`Refusal::NotVisible`]; the amount that the buyer expects: [`Refusal::PriceChanged`];
 //!    then the limits of the SP's grade: [`Refusal::SpLimitExceeded`], [`Refusal::PasswordNeeded`]
@@ -44,9 +45,9 @@
 //!
 //! At a sign, [`Refusal::SignLimitExceeded`] comes last.
 
-use crate::accounts::payer;
 use crate::accounts::payer::{Authorization, DebitContext};
-use crate::base::ids::{EffectId, SpId};
+use crate::accounts::{Language, payer};
+use crate::base::ids::{EffectId, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
@@ -61,12 +62,13 @@ use crate::fulfilment::{bills, payment_codes, pin_cards, shipping};
 use crate::number_plan::home_check;
 use crate::number_plan::visibility::{Scope, visible};
 use crate::orders;
+use crate::orders::by_phone::{self, PhoneOrder};
 use crate::orders::confirmation::StepUpSubject;
 use crate::orders::confirmation::request::{PendingDebit, Reason};
 use crate::orders::progress::TIMELINE_USUAL;
-use crate::orders::{Order, OrderEvent, OrderStatus, Purchase, PurchaseKind, confirmation, debit};
+use crate::orders::{Channel, Order, OrderEvent, OrderStatus, Purchase, PurchaseKind, confirmation, debit, references};
 use crate::partners::admission;
-use crate::products::{ProductRef, ProductStatus};
+use crate::products::{ProductRef, ProductStatus, Terms};
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
@@ -96,7 +98,21 @@ pub(crate) fn place_order(state: &mut State, purchase: &Purchase) -> Result<Outc
     if let (PurchaseKind::Till(_), Ok(Outcome::Order(id))) = (&purchase.kind, &placed) {
         sales::shorten_wait(state, *id);
     }
+    if let Ok(Outcome::Order(id)) = placed {
+        follow_if_by_phone(state, purchase, id);
+    }
     placed.inspect_err(|refusal| rejections::record::purchase_refused(state, purchase, *refusal))
+}
+
+/// Ensures that a local subscriber who has ordered by SMS or voice learns the result.
+fn follow_if_by_phone(state: &mut State, purchase: &Purchase, id: OrderId) {
+    if let (Channel::Sms | Channel::Ivr, &PurchaseKind::Quoted(amount)) = (purchase.channel, &purchase.kind)
+        && let Some(product) = state.product_code(purchase.product)
+    {
+        let payment = state.order(id).expect("just placed").payment;
+        let order = PhoneOrder { msisdn: purchase.msisdn, language: Language::default(), product, amount };
+        by_phone::steps::follow(state, payment, order);
+    }
 }
 
 /// Runs the serving province's checks (steps 1 to 6) and returns the quote.
@@ -106,14 +122,19 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     if purchase.quantity == 0 || i64::from(purchase.quantity) > Money::REQUEST_MAX.as_fen() {
         return Err(Refusal::AmountOutOfRange);
     }
-    let amount = product.map(|product| match purchase.kind.bill() {
-        Some(bill) => (purchase.quantity == 1 && bill.amount <= product.terms().price).then_some(bill.amount),
-        None => purchase.kind.open_amount().unwrap_or(product.terms().price).checked_mul(purchase.quantity),
+    let amount = product.map(|product| {
+        let terms = product.terms();
+        let fits = match purchase.kind.bill() {
+            Some(bill) => purchase.quantity == 1 && bill.amount <= terms.price,
+            None => purchase.quantity == 1 || (purchase.amount.is_none() && !terms.has_open_amount),
+        };
+        purchase.total(terms).filter(|_| fits)
     });
     if let Some(amount) = amount {
         let amount = amount.ok_or(Refusal::AmountOutOfRange)?;
         let is_reservation = matches!(purchase.kind, PurchaseKind::Confirmed(terms) if terms.reserve);
-        let may_be_free = purchase.quantity == 1 && purchase.kind.bill().is_none() && !is_reservation;
+        let is_stated = purchase.kind.bill().is_some() || purchase.amount.is_some();
+        let may_be_free = purchase.quantity == 1 && !is_stated && !is_reservation;
         (if may_be_free { amount.check_price() } else { amount.check_request() })?;
     }
     let from_vault =
@@ -130,10 +151,12 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
     if let Some(terminal) = terminal {
         sales::check_sale(state, terminal, purchase, product.terms())?;
     }
+    let terms = product.terms();
+    references::check_unused(state, terms.sp, purchase)?;
     if product.status != ProductStatus::Published {
         return Err(Refusal::ProductNotPublished);
     }
-    let terms = product.terms();
+    check_amount(purchase, terms)?;
     MovementRequest { kind: MovementKind::Sale, payer: Party::Other, payee: Party::Merchant(terms.sp), amount }
         .check(state)?;
     visible(terms.scope, state.province, purchase.home, purchase.location).map_err(Refusal::NotVisible)?;
@@ -164,6 +187,21 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
         from_vault,
         draw: draws::open_draw(state, product.id, terms)?,
     })
+}
+
+/// Checks the amount that a purchase states against the terms that review has approved.
+///
+/// # Errors
+/// With an open amount, [`Refusal::AmountAbovePrice`]. Otherwise [`Refusal::AmountNotOpen`] for any amount but the price,
+/// or [`Refusal::PriceChanged`] at a sign, whose page has shown the price.
+fn check_amount(purchase: &Purchase, terms: &Terms) -> Result<(), Refusal> {
+    match purchase.amount.filter(|amount| *amount != terms.price) {
+        None => Ok(()),
+        Some(amount) if terms.has_open_amount && amount < terms.price => Ok(()),
+        Some(_) if terms.has_open_amount => Err(Refusal::AmountAbovePrice),
+        Some(_) if matches!(purchase.kind, PurchaseKind::Sign(_)) => Err(Refusal::PriceChanged),
+        Some(_) => Err(Refusal::AmountNotOpen),
+    }
 }
 
 fn place_local(state: &mut State, purchase: &Purchase, quote: &Quote) -> Result<Outcome, Refusal> {
@@ -303,6 +341,9 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
         timeline: Vec::with_capacity(TIMELINE_USUAL),
     };
     blocklist::hooks::alert_sp(state, quote.sp);
+    if let Some(reference) = &purchase.reference {
+        references::record(state, &order, **reference);
+    }
     if quote.from_vault {
         pin_cards::reservation::reserve_cards(state, &order);
     }
@@ -313,8 +354,8 @@ fn new_order(state: &mut State, purchase: &Purchase, quote: &Quote) -> Order {
         PurchaseKind::Plain | PurchaseKind::Confirmed(_) | PurchaseKind::Quoted(_) => {}
         PurchaseKind::Bill { bill, .. } => bills::queries::hold_bill(state, &order, **bill),
         PurchaseKind::Shipped(recipient, _) => shipping::order_hooks::create_shipment(state, &order, recipient),
-        PurchaseKind::Till(sale) => sales::record_sale(state, order.id, sale.terminal, Some(sale.reference)),
-        PurchaseKind::Sign(sign, _) => sales::record_sale(state, order.id, *sign, None),
+        PurchaseKind::Till(sale) => sales::record_sale(state, order.id, sale.terminal),
+        PurchaseKind::Sign(sign) => sales::record_sale(state, order.id, *sign),
     }
     order
 }

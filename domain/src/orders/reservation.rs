@@ -10,13 +10,15 @@
 
 use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId, PaymentId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::compliance::merchants::limits;
 use crate::controls::MovementKind;
 use crate::controls::step::{MovementRequest, Party};
 use crate::fulfilment::pin_cards;
 use crate::orders;
-use crate::orders::{OrderEvent, OrderStatus, ReversalReason, reversal};
+use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason, reversal};
+use crate::products::Terms;
 use crate::rails::payment_calls;
 use crate::state::State;
 use crate::state::outcome::Outcome;
@@ -27,6 +29,12 @@ impl State {
     #[must_use]
     pub fn is_reservation(&self, id: OrderId) -> bool {
         self.orders.reservations.get(&id).is_some()
+    }
+
+    /// Returns `true` if another home province has yet to acknowledge the capture of this order's hold.
+    #[must_use]
+    pub fn awaits_capture(&self, id: OrderId) -> bool {
+        self.orders.holds.get(&id).is_some_and(|effect| *effect != EffectId(0))
     }
 
     /// Checks that the payer's side allows the charge of a held payment. Runs in the home province.
@@ -57,22 +65,54 @@ impl State {
 pub struct ChargeReservation {
     /// The reserved order.
     pub order: OrderId,
-    /// Number of units to charge; at least 1.
-    pub quantity: u32,
+    /// The part to charge.
+    pub part: ReservedPart,
     /// Result of [`State::check_chargeable`] in another home province. `None` if the order is local, or was not
     /// reserved when the request arrived.
     pub home_check: Option<Result<(), Refusal>>,
 }
 
-/// Charges `quantity` units of a reservation and releases the rest.
+/// The part of a reservation that its SP charges.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReservedPart {
+    /// All of it.
+    All,
+    /// This many units; at least 1.
+    Units(u32),
+    /// This amount, in fen. Unless the product has an open amount, it is the price of whole units.
+    Amount(Money),
+}
+
+impl ReservedPart {
+    /// Returns the quantity and the amount of this part of `order`, which was sold on `terms`.
+    fn of(self, order: &Order, terms: &Terms) -> Result<(u32, Money), Refusal> {
+        let unit_fen = order.amount.as_fen() / i64::from(order.quantity);
+        let amount = match self {
+            Self::All => Some(order.amount),
+            Self::Units(units) => Money::fen(unit_fen).checked_mul(units),
+            Self::Amount(amount) => Some(amount),
+        };
+        let amount = amount.filter(|amount| amount.is_positive() && *amount <= order.amount);
+        let amount = amount.ok_or(Refusal::AmountOutOfRange)?;
+        if terms.has_open_amount {
+            return Ok((1, amount));
+        }
+        if amount.as_fen() % unit_fen != 0 {
+            return Err(Refusal::AmountNotOpen);
+        }
+        Ok((u32::try_from(amount.as_fen() / unit_fen).expect("at most the reserved quantity"), amount))
+    }
+}
+
+/// Charges a part of a reservation and releases the rest.
 ///
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`]; [`Refusal::AlreadyReversed`]; [`Refusal::WrongOrderStatus`];
-/// the controls of the charge; [`Refusal::AmountOutOfRange`] for zero units or more than are reserved;
+/// [`Refusal::AmountOutOfRange`] for nothing or more than is reserved; [`Refusal::AmountNotOpen`]; the controls of the charge;
 /// [`Refusal::WholeUnitsOnly`] for a partial charge of vault cards.
 pub(crate) fn charge_reservation(
     state: &mut State,
-    &ChargeReservation { order: id, quantity, home_check }: &ChargeReservation,
+    &ChargeReservation { order: id, part, home_check }: &ChargeReservation,
 ) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
     match order.status {
@@ -80,11 +120,14 @@ pub(crate) fn charge_reservation(
         OrderStatus::Reversing | OrderStatus::Reversed => return Err(Refusal::AlreadyReversed),
         _ => return Err(Refusal::WrongOrderStatus),
     }
+    let terms = state.terms_of(order).expect("a product that was sold is retained");
+    let deadline_ms = terms.delivery_deadline_ms;
+    let (quantity, charged) = part.of(order, terms)?;
     MovementRequest {
         kind: MovementKind::ReservationCharge,
         payer: Party::Other,
         payee: Party::Merchant(order.sp),
-        amount: order.amount,
+        amount: charged,
     }
     .check(state)?;
     if order.home == state.province {
@@ -92,26 +135,20 @@ pub(crate) fn charge_reservation(
     } else {
         home_check.unwrap_or(Err(Refusal::WrongOrderStatus))?;
     }
-    if quantity == 0 || quantity > order.quantity {
-        return Err(Refusal::AmountOutOfRange);
-    }
-    let part = quantity < order.quantity;
-    if part && pin_cards::reservation::is_from_vault(state, id) {
+    let is_partial = charged < order.amount;
+    if is_partial && pin_cards::reservation::is_from_vault(state, id) {
         return Err(Refusal::WholeUnitsOnly);
     }
 
     // All checks have passed; nothing below may fail.
     orders::progress::change_order(state, id, |state, order| {
         orders::progress::end_wait(state, order);
-        let terms = state.terms_of(order).expect("a product that was sold is retained");
-        let (price, deadline_ms) = (terms.price, terms.delivery_deadline_ms);
         order.quantity = quantity;
-        let charged = price.checked_mul(quantity).expect("less than was reserved");
         limits::release(state, order, order.amount - charged);
         order.amount = charged;
-        orders::progress::order_event(state, order, OrderEvent::Charged(quantity));
+        orders::progress::order_event(state, order, OrderEvent::Charged(charged));
         if order.home == state.province {
-            if part {
+            if is_partial {
                 accounting::note_product_details(state, order);
                 payment_calls::capture_held(state, order.payment, order.amount);
             }
@@ -119,7 +156,7 @@ pub(crate) fn charge_reservation(
             orders::paid::order_paid(state, order, deadline_ms);
         } else {
             state.orders.holds.insert(id, EffectId(0));
-            if part {
+            if is_partial {
                 orders::paid::request_capture(state, order);
             }
             orders::paid::book_payment(state, order);

@@ -61,8 +61,10 @@ pub struct Terms {
     pub application: Application,
     /// The subscribers it is sold to.
     pub scope: Scope,
-    /// Unit price, in fen; zero for a free product.
+    /// Unit price, in fen; zero for a free product. With an open amount, the most that one order takes.
     pub price: Money,
+    /// Whether each order may have any amount up to the price (自定金额). Such a product is sold one unit at a time.
+    pub has_open_amount: bool,
     /// Time for the SP to respond to the delivery webhook, in ms.
     pub delivery_deadline_ms: u32,
 }

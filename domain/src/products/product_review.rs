@@ -10,7 +10,7 @@ use crate::base::refusal::Refusal;
 use crate::compliance::merchants::licence;
 use crate::nation::{Subject, feed};
 use crate::number_plan::visibility::Scope;
-use crate::products::{Product, ProductStatus, Terms, codes};
+use crate::products::{Application, Product, ProductStatus, Terms, codes};
 use crate::quotas::{Owner, Quota};
 use crate::sps::admission;
 use crate::staff::Permission;
@@ -44,7 +44,8 @@ impl StaffCommand for UploadProduct {
 fn audit_json(terms: &Terms) -> serde_json::Value {
     json!({
         "application": terms.application.name(), "delivery_deadline_ms": terms.delivery_deadline_ms,
-        "price": terms.price.to_string(), "scope": terms.scope.name(), "title": terms.title,
+        "open_amount": terms.has_open_amount, "price": terms.price.to_string(), "scope": terms.scope.name(),
+        "title": terms.title,
     })
 }
 
@@ -122,7 +123,8 @@ fn upload_referenced(
 ///
 /// # Errors
 /// In this order: SP unknown or suspended; [`Refusal::WrongPlatformForScope`]; invalid price;
-/// [`Refusal::PriceAboveGrade`]; [`Refusal::ProductNotFound`]; [`Refusal::SpLicenceExpired`]; [`Refusal::QuotaExceeded`].
+/// [`Refusal::OpenAmountInvalid`]; [`Refusal::PriceAboveGrade`];
+/// [`Refusal::ProductNotFound`]; [`Refusal::SpLicenceExpired`]; [`Refusal::QuotaExceeded`].
 pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, terms: &Terms) -> Result<Outcome, Refusal> {
     if state.sp(terms.sp).ok_or(Refusal::SpNotFound)?.suspended {
         return Err(Refusal::SpSuspended);
@@ -132,6 +134,10 @@ pub(crate) fn upload_product(state: &mut State, product: Option<ProductId>, term
         return Err(Refusal::WrongPlatformForScope);
     }
     terms.price.check_price()?;
+    // The other applications count units, or take the amount from a bill.
+    if terms.has_open_amount && !(terms.application == Application::PayPerUse && terms.price.is_positive()) {
+        return Err(Refusal::OpenAmountInvalid);
+    }
     admission::grade::check_grade(state, terms.sp, terms.price)?;
     let terms = terms.with_deadline();
     if let Some(id) = product {

@@ -13,7 +13,7 @@ use crate::compliance::debit_count;
 use crate::controls::Permit;
 use crate::fulfilment::bills;
 use crate::ledger::LedgerAccount;
-use crate::orders::payment::{Payment, PaymentStatus};
+use crate::orders::payment::{HOLD_MIN_MS, Payment, PaymentStatus};
 use crate::orders::progress;
 use crate::rails::call::{CallStep, Phase, Subject};
 use crate::rails::funding::RailPayment;
@@ -56,8 +56,15 @@ pub(crate) fn authorize_on_rail(state: &mut State, rail: RailName, debit: Debit)
     state.orders.payments.insert(id, payment);
     bills::count::count_if_bill(state, &debit);
     let hold = debit.hold;
-    let row =
-        RailPayment { rail, requested: amount, against: debit.against, hold, title: debit.title, calls: Vec::new() };
+    let row = RailPayment {
+        rail,
+        requested: amount,
+        against: debit.against,
+        hold,
+        title: debit.title,
+        calls: Vec::new(),
+        capture_by: None,
+    };
     state.rails.payments.insert(id, row);
     let step = if rail.profile().holds { CallStep::Hold } else { CallStep::Debit };
     rails::calls::add_call(state, debit.payer.permit, rail, step, Subject::Payment(id), amount, None);
@@ -181,9 +188,14 @@ pub(crate) fn release_held(
     notify_payer(state, id, |kind| SmsContent::HoldReleased { order, amount, kind });
 }
 
-/// Sets the timer that captures a hold at the end of the reversal window.
+/// Sets the timer that captures a hold at the end of the reversal window, or before its provider lets it expire. A
+/// reversal that arrives later is refunded.
 pub(crate) fn set_hold_timeout(state: &mut State, id: PaymentId) {
-    let due = state.now.plus_ms(state.policy.reversal_window_ms);
+    // The SP may have charged only a part of a reservation, so the full amount must not be captured early.
+    let least_ms = if state.rail_payment(id).is_none_or(|row| row.hold) { HOLD_MIN_MS } else { 0 };
+    let window_end = state.now.plus_ms(state.policy.reversal_window_ms.max(least_ms));
+    let capture_by = state.rail_payment(id).filter(|row| !row.hold).and_then(|row| row.capture_by);
+    let due = capture_by.map_or(window_end, |at| at.max(state.now.plus_ms(1)).min(window_end));
     state.timers.insert(Timer::new(due, TimerKind::HoldTimeout(id)), ());
 }
 

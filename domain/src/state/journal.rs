@@ -18,6 +18,7 @@ use crate::base::ids::{
     ProductId, ProvinceId, RecordPosition, RefundId, RunId, SettlementId, SpId, TopUpId, TransferId,
 };
 use crate::base::money::Money;
+use crate::base::order_reference::OrderReference;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::cold::ColdRecord;
 use crate::ledger::LedgerAccount;
@@ -84,6 +85,8 @@ pub enum JournalBody {
         number: u64,
         /// The event.
         event: SpEvent,
+        /// The SP's reference of the order, for an event of an order or a dispute.
+        reference: Option<Box<OrderReference>>,
     },
     /// The source of a top-up's funds, for settlement.
     TopUpFrom {

@@ -91,6 +91,8 @@ impl Fixture {
             location: province(44),
             product: self.products[usize::from(payer >= 3)],
             quantity: 1,
+            amount: None,
+            reference: None,
             account: STORED_VALUE,
             channel: Channel::App,
             password_check: (payer < 3).then_some(RIGHT),

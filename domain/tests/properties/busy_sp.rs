@@ -24,6 +24,7 @@ fn sp_at_triple_load_delivers_every_accepted_order() {
         application: Application::PayPerUse,
         scope: Scope::Local,
         price: Money::fen(1),
+        has_open_amount: false,
         delivery_deadline_ms: 5_000,
     };
     world.submit(Command::UploadProduct(command::UploadProduct {

@@ -127,6 +127,8 @@ impl Rush {
             location: province(44),
             product: self.products[usize::from(is_visitor(buyer))],
             quantity,
+            amount: None,
+            reference: None,
             account: STORED_VALUE,
             channel: Channel::App,
             password_check: (home == 44).then_some(RIGHT),

@@ -271,6 +271,8 @@ impl Fixture {
             location: province(44),
             product: self.product,
             quantity,
+            amount: None,
+            reference: None,
             account: if payer == 2 { AccountSelector::Kind(AccountKind::Communication) } else { STORED_VALUE },
             channel: Channel::App,
             password_check: here.then_some(RIGHT),

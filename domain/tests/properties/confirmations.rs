@@ -177,6 +177,8 @@ impl Fixture {
                     location: province(44),
                     product: self.product,
                     quantity: pieces,
+                    amount: None,
+                    reference: None,
                     account: STORED_VALUE,
                     channel: Channel::Web,
                     password_check: None,
@@ -239,7 +241,7 @@ impl Fixture {
                 };
                 let outcome = self.world.submit(Command::ChargeReservation(command::ChargeReservation {
                     order: requested.order,
-                    quantity: pieces,
+                    part: command::ReservedPart::Units(pieces),
                     home_check: None,
                 }));
                 let may =

@@ -206,13 +206,14 @@ impl Fixture {
             location: home,
             product: self.product,
             quantity: rides,
+            amount: None,
+            reference: Some(Box::new(key.to_string().parse().expect("a reference"))),
             account: self.selector(code),
             channel: Channel::Pos,
             password_check: None,
             kind: command::PurchaseKind::Plain,
         };
-        let reference = key.to_string().parse().expect("a reference");
-        let sale = TillSale { terminal: self.terminal, reference, amount: None, code: Some(digest(code)) };
+        let sale = TillSale { terminal: self.terminal, code: Some(digest(code)) };
         let content = (u64::from(code) << 32) | u64::from(rides);
         let command =
             Command::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Till(Box::new(sale)), ..purchase });

@@ -175,6 +175,8 @@ impl Attempt {
             location: self.location,
             product: self.product,
             quantity: self.quantity,
+            amount: None,
+            reference: None,
             account: self.account,
             channel: Channel::App,
             password_check: Some(self.password_check),

@@ -96,6 +96,7 @@ impl Fixture {
                     application: Application::Ticketing,
                     scope: Scope::National,
                     price: Money::yuan(1),
+                    has_open_amount: false,
                     delivery_deadline_ms: 60_000,
                 };
                 let upload = Command::UploadProduct(command::UploadProduct {

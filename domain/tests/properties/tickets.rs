@@ -153,6 +153,8 @@ impl Fixture {
             location: province(44),
             product: self.products[usize::from(visitor)],
             quantity,
+            amount: None,
+            reference: None,
             account: STORED_VALUE,
             channel: Channel::App,
             password_check: (!visitor).then_some(RIGHT),

@@ -140,7 +140,15 @@ impl World {
     }
 
     pub(crate) fn publish_as(&mut self, sp: SpId, application: Application, scope: Scope, price: Money) -> ProductId {
-        let terms = Terms { sp, title: "product".into(), application, scope, price, delivery_deadline_ms: 60_000 };
+        let terms = Terms {
+            sp,
+            title: "product".into(),
+            application,
+            scope,
+            price,
+            has_open_amount: false,
+            delivery_deadline_ms: 60_000,
+        };
         let Outcome::Product(product) =
             self.submit(Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms }))
         else {
@@ -176,6 +184,8 @@ pub(crate) fn buying(
         location,
         product,
         quantity,
+        amount: None,
+        reference: None,
         account: STORED_VALUE,
         channel: Channel::App,
         password_check: Some(RIGHT),

@@ -60,6 +60,7 @@ impl Runner {
             },
             scope: scope(step.get("scope").unwrap_or("local"))?,
             price: step.money("price")?,
+            has_open_amount: step.names.contains(&"open-amount"),
             delivery_deadline_ms: step.get("deadline").map_or(Ok(0), duration_ms)? as u32,
         })
     }

@@ -1,7 +1,7 @@
 //! Script steps for tills, printed signs and password-free codes.
 //!
 //! ```text
-//! terminal till sp=shop kind=device|portal|sign|fixed product=goods [roaming=visitors]     block-terminal till
+//! terminal till sp=shop kind=device|portal|sign product=goods [roaming=visitors]     block-terminal till
 //! sell o1 at=till ref=r1 product=goods code=c1 [amount=5.00]     also buyer=, account= and home=
 //! reverse-sale r1 at=till [unless-paid]
 //! scan o1 at=sign product=goods buyer=alice amount=5.00          takes the keys of `order`
@@ -13,17 +13,17 @@
 
 use mpss_domain::audit::tree::leaf;
 use mpss_domain::base::encrypted::EncryptedCode;
-use mpss_domain::base::ids::{IssuedId, SaleReference, TerminalId};
+use mpss_domain::base::ids::{IssuedId, TerminalId};
 use mpss_domain::command::{
     BlockTerminal, IssuePasswordFreeCode, PayRequest, PaymentKind, ReverseSale, SetPasswordFree,
 };
 use mpss_domain::compliance::tills::{Allowance, SaleRecord, TerminalKind, TerminalTerms};
-use mpss_domain::{Command, LogTime, OrderId, Purchase, PurchaseKind};
+use mpss_domain::{Command, LogTime, OrderId, OrderReference, Purchase, PurchaseKind};
 
 use super::step::{ScriptStep, money, same};
 use super::{Runner, payment_codes};
 
-pub(super) fn reference(text: &str) -> Result<SaleReference, String> {
+pub(super) fn reference(text: &str) -> Result<OrderReference, String> {
     text.parse().map_err(|error| format!("{text}: {error}"))
 }
 
@@ -44,7 +44,7 @@ impl Runner {
                 kind: match step.need("kind")? {
                     "device" => TerminalKind::Device(leaf(name.as_bytes())),
                     "portal" => TerminalKind::Portal,
-                    sign => TerminalKind::Sign { has_open_amount: sign == "sign" },
+                    _ => TerminalKind::Sign,
                 },
                 product: self.product(step.need("product")?),
                 roaming_product: step.get("roaming").map(|name| self.product(name)),
@@ -53,14 +53,10 @@ impl Runner {
             "sell" => self.code_command(step)?,
             "reverse-sale" => {
                 let (reference, unless_paid) = (reference(name)?, step.names.contains(&"unless-paid"));
-                let order = match self.state.till_sale(terminal, reference) {
-                    Some(SaleRecord::Placed(order)) => Some(order),
-                    _ => None,
-                };
-                Command::ReverseSale(Box::new(ReverseSale { terminal, reference, order, unless_paid }))
+                Command::ReverseSale(Box::new(ReverseSale { terminal, reference, unless_paid }))
             }
             "scan" => {
-                let kind = PurchaseKind::Sign(terminal, step.money("amount")?);
+                let kind = PurchaseKind::Sign(terminal);
                 Command::PlaceOrder(Purchase { kind, ..self.purchase(step)? })
             }
             "pay-at-sign" => {
@@ -92,7 +88,7 @@ impl Runner {
         };
         for (&key, &value) in &step.values {
             let is = if key == "sales" {
-                self.state.sales_at(terminal, None).map(|(order, _)| name_of(order)).collect::<Vec<_>>().join(",")
+                self.state.sales_at(terminal, None).map(name_of).collect::<Vec<_>>().join(",")
             } else {
                 match self.state.till_sale(terminal, reference(key)?) {
                     Some(SaleRecord::Placed(order)) => name_of(order).to_owned(),

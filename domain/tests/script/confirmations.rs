@@ -6,7 +6,7 @@
 //! agree alice code=111111                                       the subscriber confirms
 //! disagree alice code=111111 order=o1
 //! agree alice code=sent transfer=t1                             the newest step-up code; `wrong` is another one
-//! charge o1 quantity=1                                          the SP charges the reservation
+//! charge o1 [quantity=1|amount=5.00]                            the SP charges the reservation
 //! see-confirmations alice o1,p1                                         the pending confirmations
 //! ```
 
@@ -66,7 +66,13 @@ impl Runner {
             }
             "charge" => Command::ChargeReservation(command::ChargeReservation {
                 order: self.order(step.name(0)?),
-                quantity: step.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
+                part: match (step.maybe_money("amount")?, step.get("quantity")) {
+                    (Some(amount), _) => command::ReservedPart::Amount(amount),
+                    (None, Some(units)) => {
+                        command::ReservedPart::Units(units.parse().map_err(|_| "quantity is a number")?)
+                    }
+                    (None, None) => command::ReservedPart::All,
+                },
                 home_check: step.get("home").map(parse_result).transpose()?,
             }),
             command => Command::Confirm(command::Confirm {

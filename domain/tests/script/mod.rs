@@ -313,6 +313,7 @@ impl Runner {
             "see-sms-status" => self.see_sms_status(&parsed)?,
             "sms-totals" => self.see_totals(&parsed)?,
             "see-sms" => self.see_sms(&parsed)?,
+            "count-sms" => self.count_sms(&parsed)?,
             "waiting" => self.see_effects(&parsed)?,
             "next-timer" => {
                 let next =
@@ -365,12 +366,17 @@ impl Runner {
             Outcome::Refused(Refusal::TicketUsed(at)) => {
                 format!("refused ticket_used {}s ago", self.at.ms_since(*at) / 1_000)
             }
+            Outcome::Refused(Refusal::ReferenceUsed(Some(order))) => {
+                let named = self.orders.iter().find(|(_, id)| *id == order);
+                format!("refused reference_used by {}", named.map_or("an unnamed order", |(name, _)| name.as_str()))
+            }
             Outcome::Refused(refusal) => format!("refused {}", refusal.code()),
             Outcome::OrderDeclined(_, refusal) => format!("declined {}", refusal.code()),
+            Outcome::PhoneOrderRefused(refusal) => format!("given up {}", refusal.code()),
             Outcome::ApprovalPending(_) => "pending".to_owned(),
             Outcome::CredentialEnded => "credential ended".to_owned(),
             Outcome::CardsLoaded(results) => pin_cards::results(results),
-            Outcome::InboundSms { duplicate, .. } => if *duplicate { "ok again" } else { "ok" }.to_owned(),
+            Outcome::InboundSms { repetition, .. } => if repetition.is_some() { "ok again" } else { "ok" }.to_owned(),
             Outcome::TicketChecked(_, at) => format!("ok {}s ago", self.at.ms_since(*at) / 1_000),
             _ => "ok".to_owned(),
         };
@@ -411,6 +417,7 @@ impl Runner {
             "risk-search" | "risk-case" => self.risk_command(step)?,
             "work-order" | "complain" | "work" | "available" | "request-call" => self.work_order_command(step)?,
             keyword if keyword.starts_with("dispute") => self.dispute_command(step)?,
+            "open-phone-order" | "close-phone-order" => self.phone_order_command(step)?,
             "ship" | "receive" => self.shipping_command(step)?,
             "order" | "record-payment" | "abandon" | "deliver" | "reverse" | "refund" | "record-reversal"
             | "record-refund" => self.order_command(step)?,

@@ -33,8 +33,10 @@ impl Runner {
             location: step.get("location").map_or(Ok(self.state.province()), province)?,
             product: self.product(step.need("product")?),
             quantity: step.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
+            amount: if step.get("bill").is_some() { None } else { step.maybe_money("amount")? },
+            reference: step.get("ref").map(super::compliance_tills::reference).transpose()?.map(Box::new),
             account: self.selector(step)?,
-            channel: Channel::App,
+            channel: step.get("channel").map_or(Some(Channel::App), Channel::from_name).ok_or("no such channel")?,
             password_check: (home == self.state.province() && step.get("password") != Some("unchecked"))
                 .then(|| self.password_check(step, msisdn)),
             kind: mpss_domain::PurchaseKind::Plain,

@@ -93,6 +93,8 @@ impl Runner {
             location: self.state.province(),
             product: self.product(step.need("product")?),
             quantity: step.get("quantity").map_or(Ok(1), str::parse).map_err(|_| "quantity is a number")?,
+            amount: step.maybe_money("amount")?,
+            reference: Some(Box::new(reference(step.need("ref")?)?)),
             account,
             channel: Channel::Pos,
             password_check: None,
@@ -100,8 +102,7 @@ impl Runner {
         };
         let code = (home == self.state.province()).then_some(code);
         let terminal = self.terminal_id(step.need("at")?);
-        let sale =
-            TillSale { terminal, reference: reference(step.need("ref")?)?, amount: step.maybe_money("amount")?, code };
+        let sale = TillSale { terminal, code };
         Ok(Command::PlaceOrder(command::Purchase { kind: command::PurchaseKind::Till(Box::new(sale)), ..purchase }))
     }
 

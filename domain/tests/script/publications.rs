@@ -80,6 +80,7 @@ impl Runner {
                 application: Application::Ticketing,
                 scope: Scope::National,
                 price: Money::yuan(1),
+                has_open_amount: false,
                 delivery_deadline_ms: 60_000,
             };
             let code = ProductCode::new(ProvinceId::NATIONAL, 1);

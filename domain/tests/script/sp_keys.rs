@@ -68,7 +68,7 @@ impl Runner {
     /// Collects the SP events, and checks that their numbers are consecutive.
     pub(super) fn collect_events(&mut self, journal: &[JournalRecord]) -> Result<(), String> {
         for record in journal {
-            let JournalBody::SpEventPublished { sp, number, event } = &record.body else { continue };
+            let JournalBody::SpEventPublished { sp, number, event, .. } = &record.body else { continue };
             let events = self.sp_events.entry(*sp).or_default();
             same("the number of an SP's event", *number, events.len() as u64 + 1)?;
             events.push(*event);

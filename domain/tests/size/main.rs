@@ -46,7 +46,8 @@ fn bytes_left_by(transaction: Transaction) -> i64 {
 
 #[test]
 fn transaction_of_any_kind_leaves_few_bytes_after_five_days() {
-    let all = Transaction::MIX.into_iter().chain([Transaction::Refund, Transaction::Award]);
+    let all =
+        Transaction::MIX.into_iter().chain([Transaction::ReferencedPurchase, Transaction::Refund, Transaction::Award]);
     let figures: Vec<_> = all.map(|transaction| (transaction, bytes_left_by(transaction))).collect();
     let exceeding =
         figures.iter().filter(|(transaction, bytes)| *bytes > transaction.entries() * TRANSACTION_BYTES_MAX);

@@ -201,6 +201,7 @@ impl Province {
             application,
             scope: Scope::Local,
             price: PRICE,
+            has_open_amount: false,
             delivery_deadline_ms: 60_000,
         };
         let upload = command::UploadProduct { target: command::UploadTarget::New, terms };
@@ -285,6 +286,8 @@ impl Province {
             location: self.state.province(),
             product,
             quantity: 1,
+            amount: None,
+            reference: None,
             account: AccountSelector::Kind(from),
             channel: Channel::App,
             password_check: Some(RIGHT),

@@ -34,6 +34,8 @@ pub(crate) enum Transaction {
     Withdrawal,
     /// The prize of a bet in another province.
     IncomingPrize,
+    /// A purchase with a reference of 64 characters.
+    ReferencedPurchase,
     /// The refund of an order that was evicted.
     Refund,
     /// The award for a bet that was evicted.
@@ -150,6 +152,11 @@ impl Traffic {
         };
         match transaction {
             Transaction::Purchase(from) => province.purchase(subscriber, self.service, from, PurchaseKind::Plain),
+            Transaction::ReferencedPurchase => {
+                let Command::PlaceOrder(plain) = from_wallet(self.service, PurchaseKind::Plain) else { unreachable!() };
+                let reference = format!("{serial:064}").parse().expect("a reference");
+                Command::PlaceOrder(command::Purchase { reference: Some(Box::new(reference)), ..plain })
+            }
             Transaction::RoamingPayment => Command::Pay(Box::new(command::PayRequest {
                 payment: PaymentId::from_bits(foreign_bits),
                 order: OrderId::from_bits(foreign_bits),

@@ -110,9 +110,14 @@ fn list(operator: &OperatorClient, printer: &mut Printer) -> Result<(), Failure>
     };
     let mut rows = Vec::from_iter(approvals.iter().map(|approval| json!(approval)));
     rows.extend(products.iter().map(|product| {
+        let price = if product.open_amount {
+            json!(format!("any amount up to {}", product.price))
+        } else {
+            json!(product.price)
+        };
         json!({
             "approval_id": product.product_id, "permission": Permission::ProductReview.rule().name,
-            "about": [product.title, product.price], "maker": product.uploaded_by, "approvers": ["reviewer"],
+            "about": [product.title, price], "maker": product.uploaded_by, "approvers": ["reviewer"],
         })
     }));
     printer.table(&table(&rows, &["/approval_id", "/permission", "/about", "/maker", "/approvers", "/expires_at"]));

@@ -86,6 +86,7 @@ fn add(operator: &OperatorClient, arguments: &ProductArguments) -> Result<String
     let sp_id = sp.sp_id.as_str();
     let mut terms = ProductRequest::new(sp_id, title, application, scope, price.as_str());
     terms.delivery_deadline_ms = *delivery_deadline_ms;
+    terms.open_amount = arguments.open_amount;
     let mut upload = endpoints::upload_product(&terms);
     upload.key.clone_from(&arguments.request_id);
     if arguments.request_id.is_none() {
@@ -95,6 +96,7 @@ fn add(operator: &OperatorClient, arguments: &ProductArguments) -> Result<String
                 && terms.price.value() == Ok(product.price.0)
                 && product.application.name() == application
                 && product.scope.name() == scope
+                && product.open_amount == arguments.open_amount
                 && delivery_deadline_ms.is_none_or(|ms| product.delivery_deadline_ms == ms)
         };
         if let Some(product) = list(operator, Some(sp_id), None)?.into_iter().find(is_same) {
@@ -136,8 +138,9 @@ fn advance(
 pub(super) fn show(operator: &OperatorClient, id: &str, wait: bool, printer: &mut Printer) -> Result<(), Failure> {
     let product = operator.poll(&endpoints::product(id), |product| wait && is_in_review(product))?;
     let mut shown = serde_json::json!(product);
+    shown["open_amount"] = product.open_amount.into();
     shown["sp_name"] = sp::find(operator, &product.sp_id)?.name.into();
-    let terms = ["/title", "/price", "/application", "/scope", "/delivery_deadline_ms", "/version"];
+    let terms = ["/title", "/price", "/open_amount", "/application", "/scope", "/delivery_deadline_ms", "/version"];
     let origin = ["/sp_name", "/sp_id", "/uploaded_by", "/uploaded_at"];
     printer.table(&fields(&shown, &[terms.as_slice(), origin.as_slice()].concat()));
     conclude(&product, printer);

@@ -111,6 +111,7 @@ fn write_webhook(xml: &mut XmlWriter, webhook: &Webhook) {
         },
     );
     xml.leaf("n:orderIdentifier", &webhook.order_id);
+    xml.leaf_of("n:referenceCode", webhook.reference.as_deref());
     xml.leaf("n:productIdentifier", &webhook.product_id);
     xml.leaf("n:title", &webhook.title);
     xml.leaf("n:application", webhook.application);
@@ -175,6 +176,7 @@ mod tests {
             title: "a <ticket> & more".into(),
             application: "lottery",
             quantity: 2,
+            reference: None,
             amount: "4.00".into(),
             bill_number: None,
             draw_id: Some("2026-131".into()),

@@ -46,6 +46,9 @@ pub struct Webhook {
     pub kind: WebhookKind,
     /// Id of the order.
     pub order_id: String,
+    /// The SP's own number for the order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reference: Option<String>,
     /// Id of the SP.
     pub sp_id: String,
     /// Id of the product.

@@ -26,7 +26,7 @@ use mpss_core::staff::built_in;
 use mpss_core::supervision::{LeaderJob, Tree};
 use mpss_domain::accounts::policy::Policy;
 use mpss_domain::accounts::{Language, Tier};
-use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms, TillSale};
+use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::products::{Application, Terms};
 use mpss_domain::{
@@ -278,14 +278,30 @@ impl TestNode {
         self.product_with("an SP", application, scope, 60_000).await
     }
 
-    /// Registers a till for `product`, and returns its first sale.
-    pub async fn till_sale(&self, product: ProductId) -> TillSale {
+    /// Publishes a pay-per-use product from a new SP, for any amount up to one yuan.
+    pub async fn open_amount_product(&self, scope: Scope) -> ProductId {
+        let terms = self.terms_of_new_sp("an SP", Application::PayPerUse, scope, 60_000).await;
+        self.publish_terms(Terms { has_open_amount: true, ..terms }).await
+    }
+
+    /// Registers a till for `product`, and returns its first sale, which `code` pays.
+    pub async fn till_sale(
+        &self,
+        product: ProductId,
+        code: mpss_secrets::code_digits::CodeDigits,
+    ) -> mpss_core::serving::OrderByCode {
         let sp = self.context.replica.read(|state| state.product(product).unwrap().terms().sp);
         let terms =
             TerminalTerms { sp, name: "front".into(), kind: TerminalKind::Portal, product, roaming_product: None };
         let registered = self.propose(Command::RegisterTerminal(Box::new(terms))).await;
         let Outcome::Terminal(terminal) = registered.outcome else { panic!("no till") };
-        TillSale { terminal, reference: "sale-1".parse().unwrap(), amount: None, code: None }
+        mpss_core::serving::OrderByCode {
+            product,
+            code,
+            terminal,
+            reference: Box::new("sale-1".parse().unwrap()),
+            amount: None,
+        }
     }
 
     /// Publishes a product for one yuan from a new SP at `http://{sp}`.
@@ -300,10 +316,31 @@ impl TestNode {
         scope: Scope,
         delivery_deadline_ms: u32,
     ) -> ProductId {
+        let terms = self.terms_of_new_sp(sp, application, scope, delivery_deadline_ms).await;
+        self.publish_terms(terms).await
+    }
+
+    async fn terms_of_new_sp(
+        &self,
+        sp: &str,
+        application: Application,
+        scope: Scope,
+        delivery_deadline_ms: u32,
+    ) -> Terms {
         let admit = Command::AdmitSp(command::AdmitSp { name: sp.to_owned(), webhook_url: format!("http://{sp}") });
         let Outcome::Sp(sp) = self.propose(admit).await.outcome else { panic!("no SP") };
-        let terms =
-            Terms { sp, title: "a thing".into(), application, scope, price: Money::yuan(1), delivery_deadline_ms };
+        Terms {
+            sp,
+            title: "a thing".into(),
+            application,
+            scope,
+            price: Money::yuan(1),
+            has_open_amount: false,
+            delivery_deadline_ms,
+        }
+    }
+
+    async fn publish_terms(&self, terms: Terms) -> ProductId {
         let upload = Command::UploadProduct(command::UploadProduct { target: command::UploadTarget::New, terms });
         let Outcome::Product(product) = self.propose(upload).await.outcome else { panic!("no product") };
         self.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
@@ -320,6 +357,8 @@ impl TestNode {
             location: guangdong(),
             product,
             quantity: 1,
+            amount: None,
+            reference: None,
             account: AccountSelector::Kind(AccountKind::StoredValue),
             channel: Channel::App,
             password_check: None,
@@ -452,6 +491,8 @@ pub fn purchase(msisdn: Msisdn, product: ProductId, digits: &str) -> PlaceOrder 
         msisdn,
         product,
         quantity: 1,
+        amount: None,
+        reference: None,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         password: Some(password(digits).into()),
         channel: Channel::App,

@@ -91,9 +91,9 @@ class Site(Province):
         return 200, {}
 
     @functools.cache
-    def product(self, price, serving=HOME):
+    def product(self, price, serving=HOME, **terms):
         """Returns a product that the customers can buy in the province `serving`."""
-        return self.nation.staff[serving].add_product(self.sps[serving], price, "local" if serving == HOME else "roaming")
+        return self.nation.staff[serving].add_product(self.sps[serving], price, "local" if serving == HOME else "roaming", **terms)
 
     def read(self, path):
         return self.staff.request_as(self.officer, f"GET {path}")

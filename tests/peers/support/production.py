@@ -133,10 +133,10 @@ class Staff:
         self.approve(lin, self.request_as(hua, "POST /v1/sps", {"name": name, "webhook_url": webhook_url})["approval_id"])
         return next(sp["sp_id"] for sp in self.request_as(hua, "GET /v1/sps")["sps"] if sp["name"] == name)
 
-    def add_product(self, sp, price, scope="local", application="pay_per_use"):
+    def add_product(self, sp, price, scope="local", application="pay_per_use", open_amount=False):
         hua, lin = self.reviewers
         terms = {"sp_id": sp, "title": "茶", "application": application, "scope": scope, "price": price, "delivery_deadline_ms": 600_000}
-        product = self.request_as(hua, "POST /v1/products", terms)["product_id"]
+        product = self.request_as(hua, "POST /v1/products", terms | ({"open_amount": True} if open_amount else {}))["product_id"]
         self.request_as(lin, f"POST /v1/products/{product}/review", {"decision": "approve"})
         self.request_as(hua, f"POST /v1/products/{product}/publish")
         return product

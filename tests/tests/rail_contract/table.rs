@@ -85,6 +85,7 @@ impl Cell {
             application: Application::PayPerUse,
             scope,
             price: Money::fen(PRICE),
+            has_open_amount: false,
             delivery_deadline_ms: self.outcome.sp().delivery_deadline_ms(),
         };
         let upload = command::UploadProduct { target: command::UploadTarget::New, terms };
@@ -121,6 +122,8 @@ impl Cell {
                 location: if self.flow == Flow::Roaming { self.serving().province() } else { home },
                 product,
                 quantity,
+                amount: None,
+                reference: None,
                 account: AccountSelector::Kind(self.home.account().kind),
                 channel: Channel::App,
                 password_check: Some(VERIFIED),

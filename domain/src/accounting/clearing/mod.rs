@@ -175,7 +175,7 @@ pub struct ClearingEntry {
     pub kind: ClearingKind,
     /// Our id of the event, if it has one.
     pub ours: Option<AnyId>,
-    /// Their id of the event, or a payout's reference; may be empty.
+    /// Their id of the event, a payout's reference, or an SP's reference of its order; may be empty.
     pub theirs: String,
     /// The amount, in fen; negative only in the correction of a phone bill.
     pub amount: Money,

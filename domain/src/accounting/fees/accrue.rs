@@ -165,7 +165,9 @@ fn write_entry(state: &State, order: &Order, sp: SpId, kind: ClearingKind, id: A
     let plain = write::plain(state, Counterparty::Sp(sp), kind, Some(id), amount);
     let delivered = order.timeline.iter().rev().find(|entry| entry.event == OrderEvent::Delivered);
     let sold_on = delivered.map_or(plain.day, |entry| entry.at.business_day());
-    ClearingEntry { detail: Detail::Order { order: order.id, product: order.product.id, sold_on }, ..plain }
+    // The recipient of a revenue share must not learn the seller's references.
+    let theirs = state.reference_of(order.id).filter(|_| sp == order.sp).map(|own| own.to_string()).unwrap_or_default();
+    ClearingEntry { theirs, detail: Detail::Order { order: order.id, product: order.product.id, sold_on }, ..plain }
 }
 
 impl StaffCommand for FeePlan {

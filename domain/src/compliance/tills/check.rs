@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::base::ids::IssuedId;
 use crate::base::money::Money;
-use crate::compliance::tills::{SALE_RETENTION_MS, SaleRecord, TerminalKind};
+use crate::compliance::tills::{SaleRecord, TerminalKind};
 use crate::orders::OrderStatus;
 use crate::orders::payment::PaymentStatus;
 use crate::state::State;
@@ -35,14 +34,14 @@ fn check_terminals(state: &State) -> Result<(), String> {
     if (rows.by_digest.len(), rows.by_sp.len()) != (tokens, rows.terminals.len()) {
         return Err("an index lists a blocked or pruned terminal".into());
     }
-    if rows.expiry.len() != blocked + rows.references.len() + rows.recent.len() {
+    if rows.expiry.len() != blocked + rows.cancelled.len() + rows.recent.len() {
         return Err("a sale, a reference or a blocked terminal has no expiry".into());
     }
     Ok(())
 }
 
-/// Checks that an order at a terminal is its SP's, is within the price and awaits no webhook, and that a reference has
-/// at most one order and none once it is cancelled.
+/// Checks that an order at a terminal is its SP's, is within the price and awaits no webhook, and that a cancelled
+/// reference has no order.
 fn check_sales(state: &State) -> Result<(), String> {
     let rows = &state.compliance.tills;
     for (id, terminal) in rows.of_order.iter() {
@@ -53,14 +52,9 @@ fn check_sales(state: &State) -> Result<(), String> {
             return Err(format!("{id} at {terminal} is another SP's, above the price, or not delivered at once"));
         }
     }
-    for (terminal, _) in rows.terminals.iter() {
-        for (order, reference) in state.sales_at(*terminal, None) {
-            // A reference can be pruned just before its sale, and may then be used again.
-            let is_retained = order.issued_at().plus_ms(SALE_RETENTION_MS) >= state.now;
-            let found = reference.map(|reference| state.till_sale(*terminal, reference));
-            if is_retained && found.is_some_and(|row| row != Some(SaleRecord::Placed(order))) {
-                return Err(format!("{terminal} sold {order} under a reference that is cancelled or another order's"));
-            }
+    for (&(terminal, reference), ()) in rows.cancelled.iter() {
+        if let Some(SaleRecord::Placed(order)) = state.till_sale(terminal, reference) {
+            return Err(format!("{terminal} sold {order} under a reference that is cancelled"));
         }
     }
     Ok(())

@@ -18,16 +18,16 @@ pub(crate) mod terminals;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProductId, SaleReference, SpId, TerminalId};
+use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProductId, SpId, TerminalId};
 use crate::base::money::Money;
+use crate::base::order_reference::OrderReference;
 use crate::base::policy_problem::PolicyProblem;
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::fulfilment::payment_codes::PaymentCode;
 
-/// Time for which a terminal's sales are listed and a cancelled reference is retained, in ms. The reference of an order
-/// is retained for the retention period of orders, if that is longer.
+/// Time for which a terminal's sales are listed and a cancelled reference is retained, in ms.
 pub const SALE_RETENTION_MS: u64 = 7 * 86_400_000;
 
 /// Time for which a blocked terminal is retained, in ms. It outlasts the list of the terminal's sales.
@@ -71,11 +71,8 @@ pub enum TerminalKind {
     Device([u8; 32]),
     /// A till without a credential, which the SP's users operate in the merchant portal.
     Portal,
-    /// A printed QR code (收款码), which the customer scans.
-    Sign {
-        /// Whether the customer enters the amount. Otherwise the amount is the product's price.
-        has_open_amount: bool,
-    },
+    /// A printed QR code (收款码), which the customer scans. The customer enters the amount if the product's is open.
+    Sign,
 }
 
 impl TerminalKind {
@@ -85,14 +82,14 @@ impl TerminalKind {
         match self {
             Self::Device(_) => "device",
             Self::Portal => "portal",
-            Self::Sign { .. } => "sign",
+            Self::Sign => "sign",
         }
     }
 
     /// Returns `true` for a printed sign and `false` for a till.
     #[must_use]
     pub const fn is_sign(self) -> bool {
-        matches!(self, Self::Sign { .. })
+        matches!(self, Self::Sign)
     }
 }
 
@@ -136,10 +133,6 @@ impl Terminal {
 pub struct TillSale {
     /// The till.
     pub terminal: TerminalId,
-    /// The till's own name for the sale, by which it can reverse a sale that got no response.
-    pub reference: SaleReference,
-    /// An open amount up to the product's price, in fen; `None` for the price.
-    pub amount: Option<Money>,
     /// The customer's code; `None` when another province is home and verifies it.
     pub code: Option<PaymentCode>,
 }
@@ -185,7 +178,8 @@ pub(crate) struct SignIn {
 /// A row that is removed when its retention ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Expiring {
-    Reference(TerminalId, SaleReference),
+    /// The key of a row in [`TillRows::cancelled`].
+    Cancelled(TerminalId, OrderReference),
     /// The key of a row in [`TillRows::recent`].
     Recent(TerminalId, u64),
     Terminal(TerminalId),
@@ -200,9 +194,10 @@ pub(crate) struct TillRows {
     pub(crate) by_digest: Table<[u8; 32], TerminalId, 32>,
     /// Kept as long as the order.
     pub(crate) of_order: Table<OrderId, TerminalId, 64>,
-    pub(crate) references: Table<(TerminalId, SaleReference), SaleRecord, 32>,
+    /// The references whose reversal arrived before their sale. They bind only their till, which may be stolen.
+    pub(crate) cancelled: Table<(TerminalId, OrderReference), (), 32>,
     /// The sales of each terminal, keyed by the inverted bits of the order id so that the newest is first.
-    pub(crate) recent: Table<(TerminalId, u64), Option<SaleReference>, 32>,
+    pub(crate) recent: Table<(TerminalId, u64), (), 64>,
     pub(crate) expiry: Table<(LogTime, Expiring), (), 32>,
     /// The latest proof of each subscriber's password, by the day on which its period ends.
     pub(crate) sign_ins: Table<(BusinessDay, Msisdn), SignIn, 64>,

@@ -1,7 +1,8 @@
 //! Queries for terminals, their sales and the subscribers' allowances.
 
-use crate::base::ids::{IssuedId, Msisdn, OrderId, SaleReference, SpId, TerminalId};
+use crate::base::ids::{IssuedId, Msisdn, OrderId, SpId, TerminalId};
 use crate::base::money::Money;
+use crate::base::order_reference::OrderReference;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::compliance::tills::{Allowance, SaleRecord, SignIn, Terminal};
 use crate::state::State;
@@ -40,22 +41,21 @@ impl State {
     }
 
     /// Returns what a till's reference stands for. `None` if the sale has not arrived, was refused without an order, or
-    /// is past its retention.
+    /// is past its retention. The caller must have loaded the rows of [`crate::cold::NaturalKey::Reference`].
     #[must_use]
-    pub fn till_sale(&self, terminal: TerminalId, reference: SaleReference) -> Option<SaleRecord> {
-        self.compliance.tills.references.get(&(terminal, reference)).copied()
+    pub fn till_sale(&self, terminal: TerminalId, reference: OrderReference) -> Option<SaleRecord> {
+        let order = self.order_by_reference(self.terminal(terminal)?.terms.sp, reference);
+        match order.filter(|order| self.terminal_of(order.id) == Some(terminal)) {
+            Some(order) => Some(SaleRecord::Placed(order.id)),
+            None => self.compliance.tills.cancelled.get(&(terminal, reference)).map(|()| SaleRecord::Cancelled),
+        }
     }
 
-    /// Returns the retained sales of a terminal that are older than `before`, newest first. The sales of a till have
-    /// a reference.
-    pub fn sales_at(
-        &self,
-        terminal: TerminalId,
-        before: Option<OrderId>,
-    ) -> impl Iterator<Item = (OrderId, Option<SaleReference>)> {
+    /// Returns the retained sales of a terminal that are older than `before`, newest first.
+    pub fn sales_at(&self, terminal: TerminalId, before: Option<OrderId>) -> impl Iterator<Item = OrderId> {
         let first = before.map_or(0, |id| (!id.bits()).saturating_add(1));
         let rows = self.compliance.tills.recent.iter_from((terminal, first));
-        rows.take_while(move |(key, _)| key.0 == terminal).map(|(key, row)| (OrderId::from_bits(!key.1), *row))
+        rows.take_while(move |(key, _)| key.0 == terminal).map(|(key, ())| OrderId::from_bits(!key.1))
     }
 
     /// Returns what remains of a subscriber's allowance on `day`, in fen.

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::exposure;
-use crate::base::ids::{OrderId, SaleReference, TerminalId};
+use crate::base::ids::{OrderId, TerminalId};
+use crate::base::order_reference::OrderReference;
 use crate::base::refusal::Refusal;
 use crate::compliance::tills::{SaleRecord, sales};
 use crate::orders::refund::{self, RefundOrder};
@@ -19,9 +20,7 @@ pub struct ReverseSale {
     /// The till.
     pub terminal: TerminalId,
     /// The till's reference for the sale.
-    pub reference: SaleReference,
-    /// The sale's order, if the proposer has found one. Naming it reloads it if it was evicted.
-    pub order: Option<OrderId>,
+    pub reference: OrderReference,
     /// Whether a paid sale stands. Set by the node when the time for the till's answer has run out.
     pub unless_paid: bool,
 }
@@ -33,7 +32,7 @@ pub struct ReverseSale {
 /// Those of [`sales::usable`], so that a stolen till cannot undo its sales once it is blocked; then those of
 /// [`State::check_reversal`]; [`Refusal::ReversalHeld`]. Without an order, [`Refusal::QuotaExceeded`].
 pub(crate) fn reverse_sale(state: &mut State, command: &ReverseSale) -> Result<Outcome, Refusal> {
-    let &ReverseSale { terminal, reference, unless_paid, .. } = command;
+    let &ReverseSale { terminal, reference, unless_paid } = command;
     sales::usable(state, terminal, false)?;
     let id = match state.till_sale(terminal, reference) {
         Some(SaleRecord::Placed(id)) => id,
@@ -43,7 +42,7 @@ pub(crate) fn reverse_sale(state: &mut State, command: &ReverseSale) -> Result<O
             if !unless_paid {
                 Quota::TillCancellations.take(state, Owner::Till(terminal), 1)?;
             }
-            sales::record_reference(state, terminal, reference, SaleRecord::Cancelled);
+            sales::cancel_reference(state, terminal, reference);
             return Ok(Outcome::Reversed);
         }
     };

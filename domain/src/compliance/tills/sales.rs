@@ -1,8 +1,9 @@
 //! The steps that a purchase at a till or a sign takes in addition to those of any other. Runs in the serving province.
 
-use crate::base::ids::{IssuedId, OrderId, SaleReference, TerminalId};
+use crate::base::ids::{IssuedId, OrderId, TerminalId};
+use crate::base::order_reference::OrderReference;
 use crate::base::refusal::Refusal;
-use crate::compliance::tills::{Expiring, SALE_RETENTION_MS, SaleRecord, Terminal, TerminalKind};
+use crate::compliance::tills::{Expiring, SALE_RETENTION_MS, SaleRecord, Terminal};
 use crate::orders::{OrderStatus, Purchase, PurchaseKind};
 use crate::products::{Application, Terms};
 use crate::state::State;
@@ -20,23 +21,18 @@ pub(crate) fn usable(state: &State, id: TerminalId, is_sign: bool) -> Result<&Te
 /// Checks a purchase at `terminal` of the product with these `terms`.
 ///
 /// # Errors
-/// In this order: those of [`usable`]; [`Refusal::SaleReversed`] or [`Refusal::SaleReferenceUsed`];
-/// [`Refusal::BarcodeLicenceMissing`];
-/// [`Refusal::ProductNotFound`] for a product that the terminal does not sell; [`Refusal::NotPayPerUse`];
-/// [`Refusal::AmountOutOfRange`]; [`Refusal::PriceChanged`] at a sign without an open amount;
-/// [`Refusal::AmountAbovePrice`].
+/// In this order: those of [`usable`]; [`Refusal::SaleReversed`]; [`Refusal::BarcodeLicenceMissing`];
+/// [`Refusal::ProductNotFound`] for a product that the terminal does not sell; [`Refusal::NotPayPerUse`].
 pub(crate) fn check_sale(
     state: &State,
     terminal: TerminalId,
     purchase: &Purchase,
     terms: &Terms,
 ) -> Result<(), Refusal> {
-    let reference = reference_of(&purchase.kind);
-    let row = usable(state, terminal, reference.is_none())?;
-    match reference.and_then(|reference| state.till_sale(terminal, reference)) {
-        Some(SaleRecord::Cancelled) => return Err(Refusal::SaleReversed),
-        Some(SaleRecord::Placed(_)) => return Err(Refusal::SaleReferenceUsed),
-        None => {}
+    let row = usable(state, terminal, matches!(purchase.kind, PurchaseKind::Sign(_)))?;
+    let sale = purchase.reference.as_deref().and_then(|reference| state.till_sale(terminal, *reference));
+    if sale == Some(SaleRecord::Cancelled) {
+        return Err(Refusal::SaleReversed);
     }
     if !state.compliance.policy.tills.has_barcode_licence {
         return Err(Refusal::BarcodeLicenceMissing);
@@ -45,46 +41,24 @@ pub(crate) fn check_sale(
     if terms.sp != row.terms.sp || (row.terms.kind.is_sign() && !is_listed) {
         return Err(Refusal::ProductNotFound);
     }
-    if terms.application != Application::PayPerUse {
-        return Err(Refusal::NotPayPerUse);
-    }
-    let Some(amount) = purchase.kind.open_amount() else { return Ok(()) };
-    if purchase.quantity != 1 || !amount.is_positive() {
-        return Err(Refusal::AmountOutOfRange);
-    }
-    if matches!(row.terms.kind, TerminalKind::Sign { has_open_amount: false }) && amount != terms.price {
-        return Err(Refusal::PriceChanged);
-    }
-    if amount > terms.price { Err(Refusal::AmountAbovePrice) } else { Ok(()) }
-}
-
-fn reference_of(kind: &PurchaseKind) -> Option<SaleReference> {
-    if let PurchaseKind::Till(sale) = kind { Some(sale.reference) } else { None }
+    if terms.application == Application::PayPerUse { Ok(()) } else { Err(Refusal::NotPayPerUse) }
 }
 
 /// Records the terminal of a new order. Must precede the payment, which then delivers the order at once.
-pub(crate) fn record_sale(state: &mut State, order: OrderId, terminal: TerminalId, reference: Option<SaleReference>) {
+pub(crate) fn record_sale(state: &mut State, order: OrderId, terminal: TerminalId) {
     let (rows, position) = (&mut state.compliance.tills, !order.bits());
     rows.of_order.insert(order, terminal);
-    rows.recent.insert((terminal, position), reference);
+    rows.recent.insert((terminal, position), ());
     rows.expiry.insert((state.now.plus_ms(SALE_RETENTION_MS), Expiring::Recent(terminal, position)), ());
     state.entry.digest.feed(&(order, terminal));
-    if let Some(reference) = reference {
-        record_reference(state, terminal, reference, SaleRecord::Placed(order));
-    }
 }
 
-/// Stores what a new reference of a till stands for.
-pub(crate) fn record_reference(state: &mut State, terminal: TerminalId, reference: SaleReference, row: SaleRecord) {
-    // The reversal of an unknown reference succeeds, so a reference must last while its order can be refunded.
-    let keep_ms = match row {
-        SaleRecord::Placed(_) => state.policy.retention_ms.max(SALE_RETENTION_MS),
-        SaleRecord::Cancelled => SALE_RETENTION_MS,
-    };
+/// Ensures that a till's sale with this reference never creates an order.
+pub(crate) fn cancel_reference(state: &mut State, terminal: TerminalId, reference: OrderReference) {
     let rows = &mut state.compliance.tills;
-    rows.references.insert((terminal, reference), row);
-    rows.expiry.insert((state.now.plus_ms(keep_ms), Expiring::Reference(terminal, reference)), ());
-    state.entry.digest.feed(&(terminal, reference, row));
+    rows.cancelled.insert((terminal, reference), ());
+    rows.expiry.insert((state.now.plus_ms(SALE_RETENTION_MS), Expiring::Cancelled(terminal, reference)), ());
+    state.entry.digest.feed(&(terminal, reference));
 }
 
 /// Moves the payment timeout of a till's new order forward to the time by which the till must have its answer.

@@ -95,15 +95,15 @@ pub(crate) fn prune_due(state: &State) -> Option<LogTime> {
     state.compliance.tills.expiry.first().map(|(key, ())| key.0)
 }
 
-/// Removes up to `rows_max` sales, references and blocked terminals whose retention has ended.
+/// Removes up to `rows_max` sales, cancelled references and blocked terminals whose retention has ended.
 pub(crate) fn prune(state: &mut State, rows_max: usize) {
     let (now, rows) = (state.now, &mut state.compliance.tills);
     for _ in 0..rows_max {
         let Some(key) = rows.expiry.first().map(|(key, ())| *key).filter(|key| key.0 < now) else { return };
         rows.expiry.remove(&key);
         match key.1 {
-            Expiring::Reference(terminal, reference) => {
-                rows.references.remove(&(terminal, reference));
+            Expiring::Cancelled(terminal, reference) => {
+                rows.cancelled.remove(&(terminal, reference));
             }
             Expiring::Recent(terminal, position) => {
                 rows.recent.remove(&(terminal, position));

@@ -11,7 +11,11 @@ use crate::state::journal::JournalBody;
 pub(crate) fn publish_sp_event(state: &mut State, sp: SpId, event: SpEvent) {
     let number = state.last_sp_event(sp) + 1;
     state.sps.events.last.insert(sp, number);
-    state.entry.record(None, JournalBody::SpEventPublished { sp, number, event });
+    let reference = match event {
+        SpEvent::Order { order, .. } | SpEvent::Dispute { order, .. } => state.reference_of(order).map(Box::new),
+        _ => None,
+    };
+    state.entry.record(None, JournalBody::SpEventPublished { sp, number, event, reference });
 }
 
 /// Adds an order event to the SP's stream, if it concerns the SP.

@@ -42,10 +42,7 @@ pub(crate) fn purchase_refused(state: &mut State, purchase: &Purchase, refusal: 
         return;
     }
     let (product, bill) = (state.product(purchase.product), purchase.kind.bill());
-    let amount = product.and_then(|product| match bill {
-        Some(bill) => Some(bill.amount),
-        None => purchase.kind.open_amount().unwrap_or(product.terms().price).checked_mul(purchase.quantity),
-    });
+    let amount = product.and_then(|product| purchase.total(product.terms()));
     let row = Rejection {
         product: product.map(|product| product.id),
         quantity: purchase.quantity,

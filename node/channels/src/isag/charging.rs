@@ -3,12 +3,13 @@
 //!
 //! The SP's `referenceCode` is the idempotency key: with the same content it gets the same response, with
 //! other content it is refused. `reserveAmount` has no reference code, so its key is the header's `transactionId` or,
-//! without one, its time stamp.
+//! without one, its time stamp. The `referenceCode` of `chargeAmount` is also the reference of its order.
 
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::serving::ChargeRequest;
-use mpss_domain::cold;
+use mpss_domain::cold::{ColdRef, NaturalKey};
+use mpss_domain::command::ReservedPart;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{AccountSelector, Channel, Money, Order, OrderId, Outcome, ProductId, Reply, Request, State};
 use mpss_gateways::isag_sps::IsagSp;
@@ -68,22 +69,23 @@ impl Charging<'_> {
                 Ok(None)
             }
             Operation::ChargeReservation { reservation, charge, reference } => {
-                let order = self.reserved(reservation).await?;
+                let (order, has_open_amount) = self.reserved(reservation).await?;
                 if charge.code.as_ref().is_some_and(|code| *code != order.product.id.to_string()) {
                     return Err(Fault::input("charge.code"));
                 }
                 // All units of an order have the same price, even after some were released.
                 let price = order.amount.as_fen() / i64::from(order.quantity.max(1));
-                let quantity = match charge.amount {
-                    Some(amount) => quantity_of(Money::fen(price), Some(amount))?,
-                    None => order.quantity,
+                let part = match charge.amount {
+                    Some(amount) if has_open_amount => ReservedPart::Amount(amount),
+                    Some(amount) => ReservedPart::Units(quantity_of(Money::fen(price), Some(amount))?),
+                    None => ReservedPart::All,
                 };
                 let request = self.request(&Name::Reference(reference), operation);
-                or_fault(self.isag.purchases.capture(request, order.id, quantity).await)?;
+                or_fault(self.isag.purchases.capture(request, order.id, part).await)?;
                 Ok(None)
             }
             Operation::ReleaseReservation { reservation } => {
-                let order = self.reserved(reservation).await?;
+                let (order, _) = self.reserved(reservation).await?;
                 let request = self.request(&Name::Release(order.id), operation);
                 or_fault(self.isag.purchases.release(request, order.id).await)?;
                 Ok(None)
@@ -114,8 +116,8 @@ impl Charging<'_> {
         };
         let product_id = product.as_ref().ok().copied();
         let read = |state: &State| {
-            let price =
-                product_id.and_then(|id| state.product(id)).map(|found| (found.terms().sp, found.terms().price));
+            let terms = product_id.and_then(|id| state.product(id)).map(|found| found.terms());
+            let price = terms.filter(|terms| terms.sp == self.sp.sp).map(|terms| (terms.price, terms.has_open_amount));
             (request.id.and_then(|id| state.stored_reply(id)), price)
         };
         self.isag.context.replica.recall_response(request.id).await.map_err(RequestError::from)?;
@@ -125,14 +127,20 @@ impl Charging<'_> {
             Some(first) => first,
             None => {
                 let product = product?;
-                let price = price.filter(|(sp, _)| *sp == self.sp.sp).map(|(_, price)| price);
-                let price = price.ok_or_else(|| Fault::input("charge.code"))?;
-                let quantity = quantity_of(price, charge.amount)?;
+                let (price, has_open_amount) = price.ok_or_else(|| Fault::input("charge.code"))?;
+                let reference = match operation {
+                    Operation::ChargeAmount { reference, .. } => {
+                        Some(Box::new(reference.parse().map_err(|_| Fault::input("referenceCode"))?))
+                    }
+                    _ => None,
+                };
                 let charge_request = ChargeRequest {
                     sp: self.sp.sp,
                     product,
                     msisdn: user.0,
-                    quantity,
+                    quantity: if has_open_amount { 1 } else { quantity_of(price, charge.amount)? },
+                    amount: charge.amount.filter(|_| has_open_amount),
+                    reference,
                     account: AccountSelector::Default,
                     channel: Channel::Isag,
                     reserve: matches!(operation, Operation::ReserveAmount { .. }),
@@ -153,15 +161,7 @@ impl Charging<'_> {
     async fn refund(&self, request: CallerRequest, operation: &Operation, charge: &Charge) -> Result<(), Fault> {
         let Operation::RefundAmount { user, .. } = operation else { unreachable!("only this gives money back") };
         let code = charge.code.as_deref().ok_or_else(|| Code::Charging.with([]))?;
-        let (sp, by_reference) = (self.sp.sp, self.key(&Name::Reference(code)));
-        let read = |state: &State| {
-            let id = code.parse::<OrderId>().ok().or_else(|| state.order_of_request(by_reference))?;
-            state.order(id).filter(|order| order.sp == sp).cloned()
-        };
-        let name = code.parse::<OrderId>().map_or(cold::ColdRef::Request(by_reference), cold::ColdRef::from);
-        let found =
-            self.isag.context.replica.read_linearizable_with_cold(name, read).await.map_err(RequestError::from)?;
-        let order = found.ok_or_else(|| Fault::input("charge.code"))?;
+        let order = self.charged(code).await?;
         if order.msisdn != user.0 {
             return Err(Fault::input("endUserIdentifier"));
         }
@@ -183,12 +183,37 @@ impl Charging<'_> {
         if matches!(refunded, Ok(Some(()))) { Ok(()) } else { Err(unknown()) }
     }
 
-    /// Returns the order of one of this SP's reservations.
-    async fn reserved(&self, reservation: &str) -> Result<Order, Fault> {
+    /// Returns this SP's order whose id or reference is `code`, or that a `chargeReservation` with this reference code
+    /// has charged.
+    async fn charged(&self, code: &str) -> Result<Order, Fault> {
+        let sp = self.sp.sp;
+        let id = code.parse::<OrderId>().ok();
+        let reference = code.parse().ok();
+        let key = self.key(&Name::Reference(code));
+        let read = |state: &State| {
+            let order = match id.or_else(|| state.order_of_request(key)) {
+                Some(id) => state.order(id),
+                None => state.order_by_reference(sp, reference?),
+            };
+            order.filter(|order| order.sp == sp).cloned()
+        };
+        let mut names = vec![id.map_or(ColdRef::Request(key), ColdRef::from)];
+        names.extend(reference.map(|reference| ColdRef::from(NaturalKey::Reference(sp, reference))));
+        let replica = &self.isag.context.replica;
+        replica.read_linearizable(|_| ()).await.map_err(RequestError::from)?;
+        let found = replica.read_with_cold(&names, read).await.map_err(RequestError::from)?;
+        found.ok_or_else(|| Fault::input("charge.code"))
+    }
+
+    /// Returns the order of one of this SP's reservations, and whether its amount is open.
+    async fn reserved(&self, reservation: &str) -> Result<(Order, bool), Fault> {
         let none = || Fault::input("reservationIdentifier");
         let id: OrderId = reservation.parse().map_err(|_| none())?;
         let sp = self.sp.sp;
-        let read = |state: &State| state.order(id).filter(|order| order.sp == sp).cloned();
+        let read = |state: &State| {
+            let order = state.order(id).filter(|order| order.sp == sp)?;
+            Some((order.clone(), state.terms_of(order)?.has_open_amount))
+        };
         let found =
             self.isag.context.replica.read_linearizable_with_cold(id, read).await.map_err(RequestError::from)?;
         found.ok_or_else(none)

@@ -176,12 +176,14 @@ impl From<Refusal> for Fault {
     fn from(refusal: Refusal) -> Self {
         use Refusal as R;
         match refusal {
-            R::DuplicateRequest | R::RequestTooOld => Self::input("referenceCode"),
+            R::DuplicateRequest | R::RequestTooOld | R::ReferenceUsed(_) => Self::input("referenceCode"),
             R::UnknownNumber | R::ForeignOperator => Code::Address.with(["endUserIdentifier"]),
             R::ProductNotFound | R::ProductNotPublished => Self::input("charge.code"),
-            R::PriceChanged => Code::Charging.with([]),
+            R::PriceChanged | R::AmountNotOpen => Code::Charging.with([]),
             R::OrderNotFound => Self::input("reservationIdentifier"),
-            R::AmountOutOfRange | R::RefundExceedsPaid | R::WholeUnitsOnly => Self::input("charge.amount"),
+            R::AmountOutOfRange | R::AmountAbovePrice | R::RefundExceedsPaid | R::WholeUnitsOnly => {
+                Self::input("charge.amount")
+            }
             R::InsufficientFunds => Code::Balance.with([]),
             R::AccountNotFound | R::AccountClosed | R::AccountPending | R::NoBankAccount => {
                 Code::NotProvisioned.with([refusal.code()])

@@ -18,6 +18,7 @@ const NOTIFICATION_FIELDS: &[Field] = &[
     ("eventNumber", "xsd:unsignedLong", "0"),
     ("kind", "n:Kind", "1"),
     ("orderIdentifier", "xsd:string", "1"),
+    ("referenceCode", "xsd:string", "0"),
     ("productIdentifier", "xsd:string", "1"),
     ("title", "xsd:string", "1"),
     ("application", "xsd:string", "1"),

@@ -6,6 +6,7 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::context::Context;
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{ChargeRequest, Serving};
+use mpss_domain::command::ReservedPart;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::{Order, OrderId, Refusal, Reply, State};
 use mpss_runtime::BoxFuture;
@@ -29,12 +30,12 @@ pub(crate) trait Purchases: Send + Sync + 'static {
     /// Waits until the purchase is decided or `timeout` elapses, and returns its status.
     fn decided(&self, order: OrderId, timeout: Duration) -> BoxFuture<'_, PurchaseStatus>;
 
-    /// Captures the hold for `quantity` units of an order and releases the rest.
+    /// Captures a part of the hold of an order and releases the rest.
     fn capture(
         &self,
         request: CallerRequest,
         order: OrderId,
-        quantity: u32,
+        part: ReservedPart,
     ) -> BoxFuture<'_, Result<Reply, RequestError>>;
 
     /// Releases the hold of an order.
@@ -61,9 +62,9 @@ impl Purchases for ServingPurchases {
         &self,
         request: CallerRequest,
         order: OrderId,
-        quantity: u32,
+        part: ReservedPart,
     ) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        Box::pin(self.serving.charge_reservation(request, order, quantity))
+        Box::pin(self.serving.charge_reservation(request, order, part))
     }
 
     fn release(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>> {

@@ -4,11 +4,17 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use mpss_domain::Msisdn;
-use mpss_formats::amount::parse_yuan;
+use mpss_formats::amount::plain_yuan;
+use mpss_values::{InvalidValue, Value as _, Yuan};
 
 /// Parses an amount in yuan, and returns it with two decimals.
-fn yuan(text: &str) -> Result<String, &'static str> {
-    parse_yuan(text).map(mpss_client::yuan).ok_or("an amount in yuan, such as 3.50")
+fn yuan(text: &str) -> Result<String, InvalidValue> {
+    Yuan::parse_input(&plain_yuan(text)).map(|amount| amount.to_string())
+}
+
+/// Parses a mobile number in any notation.
+pub(super) fn msisdn(text: &str) -> Result<Msisdn, &'static str> {
+    Msisdn::parse_lenient(text).ok_or("a mobile number has 11 digits and starts with 1")
 }
 
 /// Subcommands of `mpss sp`.
@@ -113,6 +119,9 @@ pub struct ProductArguments {
     /// Price of one unit
     #[arg(long, value_name = "YUAN", value_parser = yuan)]
     pub price: String,
+    /// Let each order have any amount up to the price, as at a till; only for pay_per_use
+    #[arg(long)]
+    pub open_amount: bool,
     /// One of pay_per_use, bill_payment, lottery, card_sale, shopping and ticketing
     #[arg(long, default_value = "pay_per_use")]
     pub application: String,
@@ -189,6 +198,7 @@ pub enum AccountSubcommand {
     /// them as lines from standard input.
     Open {
         /// The subscriber's phone number
+        #[arg(value_parser = msisdn)]
         number: Msisdn,
         /// A wallet (virtual), or an account that is charged to the phone bill (communication)
         #[arg(long, default_value = "virtual", value_parser = ["virtual", "communication"])]
@@ -229,6 +239,7 @@ pub enum AccountSubcommand {
 #[derive(Debug, Args)]
 pub struct PurchaseArguments {
     /// The subscriber's phone number
+    #[arg(value_parser = msisdn)]
     pub number: Msisdn,
     /// Title, code or id of the product
     pub product: String,

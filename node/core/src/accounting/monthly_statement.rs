@@ -150,7 +150,11 @@ impl MonthWriter {
             let (amount, net) = (entry.kind.signed(entry.amount), self.oriented(net));
             let sums = self.sums.entry((entry.day, entry.kind)).or_default();
             *sums = (sums.0 + 1, sums.1 + amount, sums.2 + net);
-            let text = if title.is_empty() { untrusted(&entry.their_id()) } else { untrusted(&title) };
+            let text = match entry.their_id() {
+                theirs if title.is_empty() => untrusted(&theirs),
+                theirs if order.is_none() || theirs.is_empty() => untrusted(&title),
+                reference => untrusted(&format!("{title}（商户订单号 {reference}）")),
+            };
             let texts = [optional(entry.ours), optional(order), text];
             self.write_movement(entry.day, label(entry.kind), texts, amount, net);
         }

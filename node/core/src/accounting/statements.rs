@@ -20,8 +20,8 @@ use super::journal::{self, EntryReader};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
-const COLUMNS: &str =
-    "line kind our_id order_id product_id title time day earlier_settlement_id in_payout amount_fen fee_fen net_fen";
+const COLUMNS: &str = "line kind our_id order_id product_id title time day earlier_settlement_id in_payout amount_fen \
+                       fee_fen net_fen reference";
 
 /// The statement of a settlement, or of one day.
 #[derive(Debug, Clone)]
@@ -282,6 +282,7 @@ impl StatementWriter {
                 fen(entry.amount),
                 fen(entry.fee),
                 fen(net.unwrap_or_default()),
+                if order.is_some() { untrusted(&entry.theirs) } else { EMPTY },
             ]);
         }
         Ok(true)
@@ -304,6 +305,7 @@ impl StatementWriter {
                 fen(memo.owed.abs()),
                 fen(memo.fee),
                 fen(memo.owed),
+                EMPTY,
             ]);
         }
         Ok(())
@@ -332,10 +334,11 @@ impl StatementWriter {
             fen(amount),
             fen(fee),
             fen(net),
+            EMPTY,
         ]);
     }
 
-    fn write(&mut self, fields: [Field; 12]) {
+    fn write(&mut self, fields: [Field; 13]) {
         self.rows += 1;
         self.writer.row(&std::iter::once(trusted(self.rows)).chain(fields).collect::<Vec<_>>());
     }

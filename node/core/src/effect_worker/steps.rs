@@ -324,8 +324,7 @@ impl Step<'_> {
         let query = |state: &State| {
             let order = state.order(id)?;
             // If less was charged than held, capture only the charged amount.
-            let part = order.timeline.iter().any(|entry| matches!(entry.event, OrderEvent::Charged(_)));
-            Some((order.payment, part.then_some(order.amount)))
+            Some((order.payment, was_reserved(order).then_some(order.amount)))
         };
         let Some((payment, part)) = self.context.replica.read(query) else { return Ok(()) };
         match self.exchange.request().capture(home, payment, part).await? {
@@ -359,9 +358,15 @@ impl Step<'_> {
     }
 
     async fn refund(&self, id: OrderId, home: ProvinceId, refund: RefundId, amount: Money) -> Result<(), RetryReason> {
-        let Some(payment) = self.context.replica.read(|state| state.order(id).map(|order| order.payment)) else {
-            return Ok(());
+        let query = |state: &State| {
+            let order = state.order(id)?;
+            Some((order.payment, was_reserved(order) && state.awaits_capture(id)))
         };
+        let Some((payment, needs_capture)) = self.context.replica.read(query) else { return Ok(()) };
+        // A refund that overtakes the capture makes the home province capture the whole hold, not the part charged.
+        if needs_capture {
+            Box::pin(self.capture(id, home)).await?;
+        }
         let span = tracing::info_span!("refund", order_id = %id, payment_id = %payment, refund_id = %refund, %home);
         async {
             let response = self.exchange.request().refund(home, payment, refund, amount).await?;
@@ -427,6 +432,11 @@ impl Step<'_> {
         .instrument(span)
         .await
     }
+}
+
+/// Returns `true` if the order's SP has charged it from a reservation, possibly in part.
+fn was_reserved(order: &mpss_domain::Order) -> bool {
+    order.timeline.iter().any(|entry| matches!(entry.event, OrderEvent::Charged(_)))
 }
 
 /// Returns `true` if the payee's province has stored no decision, so that a duplicate may have credited, or still may.

@@ -271,6 +271,28 @@ impl<F: Fn(&[Webhook]) -> Option<NoResponse> + Send + Sync + 'static> SpGateway 
 }
 
 #[tokio::test(start_paused = true)]
+async fn webhook_has_the_reference_and_the_open_amount_of_its_order() {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    let product = node.open_amount_product(Scope::Local).await;
+    let order = crate::serving::PlaceOrder {
+        amount: Some(Money::fen(42)),
+        reference: Some(Box::new("SO-1".parse().unwrap())),
+        ..purchase(local(1), product, TEST_PASSWORD)
+    };
+    node.serving.place_order(node.request(), order).await.unwrap();
+    let received = Arc::new(Mutex::new(Vec::new()));
+    let log = received.clone();
+    let sp = FailingSp(move |webhooks: &[Webhook]| {
+        log.lock().extend(webhooks.iter().map(|webhook| (webhook.reference.clone(), webhook.amount.clone())));
+        None
+    });
+    let _actors = node.actors_with_sps(Arc::new(sp)).await;
+    eventually("the webhook arrives", || !received.lock().is_empty()).await;
+    assert_eq!(*received.lock(), [(Some("SO-1".to_owned()), "0.42".to_owned())]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn webhook_that_always_fails_raises_an_alarm_and_costs_no_other_order() {
     let node = TestNode::start().await;
     node.open(local(1), Money::yuan(100)).await;

@@ -623,6 +623,7 @@ fn webhook(
         event_number: state.sp_event_of(id),
         kind,
         order_id: order.id.to_string(),
+        reference: state.reference_of(order.id).map(|reference| reference.to_string()),
         sp_id: sp_id.to_owned(),
         product_id: order.product.id.to_string(),
         title: terms.title.clone(),

@@ -1,21 +1,24 @@
 //! Purchases by product code. The home province receives the request, and the province in the code places the order.
 
+use mpss_domain::accounts::Language;
+use mpss_domain::command::{ClosePhoneOrder, OpenPhoneOrder};
 use mpss_domain::number_plan::visibility::visible;
 use mpss_domain::orders::OrderEvent;
+use mpss_domain::orders::by_phone::PhoneOrder;
 use mpss_domain::products::{Application, ProductStatus};
 use mpss_domain::sms::reply::{Offer, SmsReply};
 use mpss_domain::{
-    AccountKind, AccountSelector, Channel, Money, Msisdn, Order, Outcome, ProductCode, ProvinceId, Refusal, Reply,
-    State,
+    AccountKind, AccountSelector, Channel, Command, Money, Msisdn, Order, Outcome, ProductCode, ProvinceId, Refusal,
+    Reply, Request, State,
 };
 use mpss_runtime::BoxFuture;
 use mpss_secrets::password::authorization::PayerProof;
 
 use super::messages::{MessageResult, OFFERS_PATH, ORDERS_PATH, OfferMessage, OrderMessage, send};
-use super::{OperationResult, SelfService, done};
+use super::{OperationResult, SelfService};
 use crate::caller::CallerRequest;
-use crate::home::authorization::AgreedPayment;
-use crate::request_error::RequestError;
+use crate::home::authorization::{AgreedPayment, PaymentSubject, phone_order_key};
+use crate::request_error::{RequestError, accepted};
 use crate::serving::{Location, OrderKind, PlaceOrder, Serving};
 
 /// Maximum length of a title or a name from another province, in characters.
@@ -85,6 +88,8 @@ impl SelfService {
                 msisdn,
                 product: found.ok_or(RequestError::refused(Refusal::ProductNotFound))?,
                 quantity,
+                amount: None,
+                reference: None,
                 account: kind.map_or(AccountSelector::Default, AccountSelector::Kind),
                 password: Some(proof),
                 channel,
@@ -93,10 +98,9 @@ impl SelfService {
             };
             let reply = Serving::new(self.context.clone(), self.home.clone()).place_order(request, params).await?;
             let Outcome::Order(id) = reply.outcome else { return Ok(reply) };
-            // No SMS follows a payment that never reached the account, so the channel must report the failure.
             let query = move |state: &State| state.order(id).is_some_and(is_abandoned);
             if self.context.replica.read_at_with_cold(reply.index, id, query).await.unwrap_or(false) {
-                let refusal = Refusal::RailUnavailable;
+                let refusal = Refusal::Unresolved;
                 return Err(RequestError::Refused { refusal, order: Some(id), replayed: reply.replayed });
             }
             Ok(reply)
@@ -122,41 +126,71 @@ impl SelfService {
         }))
     }
 
-    /// Buys a product of any province. A failed call to another province is reported to the subscriber instead of
-    /// failing the request, because an SMS that is redelivered minutes later would count as a second order.
+    /// Buys a product of any province. Once an order is recorded here, the state machine reports its end by SMS.
     pub(super) async fn buy(
         &self,
         request: CallerRequest,
         order: OrderByProductCode,
+        language: Language,
     ) -> Result<OperationResult, RequestError> {
-        let serving = order.product.province();
-        if serving == self.context.province {
-            return self.sell(request, order).await.map(OperationResult::Applied);
+        if order.product.province() != self.context.province {
+            return Box::pin(self.buy_elsewhere(request, order, language)).await;
         }
-        let key = request.id.expect("an SMS or a step of a call has a request id").key;
+        match self.sell(request, order).await {
+            Err(RequestError::Refused { refusal, order: Some(_), replayed }) => {
+                Ok(OperationResult::NotBought { refusal, replayed })
+            }
+            result => result.map(OperationResult::Applied),
+        }
+    }
+
+    /// Opens an order, sends it to the seller's province, and closes it. The result depends only on whether this province
+    /// has accepted the payment in between, so it is certain even if the seller does not respond.
+    async fn buy_elsewhere(
+        &self,
+        request: CallerRequest,
+        order: OrderByProductCode,
+        language: Language,
+    ) -> Result<OperationResult, RequestError> {
+        let OrderByProductCode { msisdn, product, amount, .. } = order;
+        let serving = product.province();
+        let id = request.id.expect("an SMS or a step of a call has a request id");
         let authorization = match order.proof {
             PayerProof::Password(password) => {
                 let account = order.kind.map_or(AccountSelector::Default, AccountSelector::Kind);
-                let agreed = AgreedPayment { account, amount: order.amount, is_bill: false };
-                self.home.authorize(&request.caller, key, order.msisdn, &password, serving, agreed).await?
+                let agreed = AgreedPayment { account, amount, subject: PaymentSubject::PhoneOrder };
+                self.home.authorize(&request.caller, id.key, msisdn, &password, serving, agreed).await?
             }
             PayerProof::Authorization(text) => text,
         };
         let message = OrderMessage {
-            offer: OfferMessage { msisdn: order.msisdn.to_string(), product_code: order.product.to_string() },
-            request_id: format!("{key:032x}"),
+            offer: OfferMessage { msisdn: msisdn.to_string(), product_code: product.to_string() },
+            request_id: format!("{:032x}", id.key),
             quantity: order.quantity,
-            amount_fen: order.amount.as_fen(),
+            amount_fen: amount.as_fen(),
             account_kind: order.kind.map(|kind| kind.name().to_owned()),
             authorization,
             channel: order.channel.name().to_owned(),
             received_in: order.received_in.to_string(),
         };
-        Ok(match send(&self.context, serving, ORDERS_PATH, &message).await {
-            Ok(MessageResult::Done { replayed }) => OperationResult::Applied(done(&self.context, replayed)),
-            Err(refused @ RequestError::Refused { .. }) => return Err(refused),
-            Ok(_) | Err(RequestError::Unknown) => OperationResult::Reply(SmsReply::OutcomeUnknown),
-            Err(_) => OperationResult::Reply(SmsReply::Unavailable),
-        })
+        let key = phone_order_key(msisdn, serving, id.key);
+        let open = OpenPhoneOrder { key, order: PhoneOrder { msisdn, language, product, amount } };
+        let opened = accepted(self.context.propose(&request, Command::OpenPhoneOrder(open)).await?)?;
+        let reason = match send(&self.context, serving, ORDERS_PATH, &message).await {
+            Err(RequestError::Refused { refusal, .. }) => refusal,
+            _ => Refusal::Unresolved,
+        };
+        let is_spoken = order.channel == Channel::Ivr;
+        let closing = CallerRequest::new(request.caller, Request { key: !id.key, ..id });
+        let close = Command::ClosePhoneOrder(ClosePhoneOrder { key, reason, is_spoken });
+        match self.context.propose(&closing, close).await {
+            Ok(Reply { outcome: Outcome::PhoneOrderRefused(refusal), replayed, .. }) => {
+                Ok(OperationResult::NotBought { refusal, replayed })
+            }
+            // The gateway repeats the step. An SMS must not fail: a late redelivery could count as a second order, and
+            // the order's timer sends the reply.
+            Err(error) if is_spoken => Err(error),
+            _ => Ok(OperationResult::Applied(opened)),
+        }
     }
 }

@@ -8,8 +8,11 @@
 //!
 //! A retried request is recognized before the code is looked up, because by then the code is used.
 
+use mpss_domain::base::ids::TerminalId;
 use mpss_domain::compliance::tills::TillSale;
-use mpss_domain::{AccountSelector, Channel, Command, Outcome, ProductId, Purchase, Refusal, Reply, State};
+use mpss_domain::{
+    AccountSelector, Channel, Command, Money, OrderReference, Outcome, ProductId, Purchase, Refusal, Reply, State,
+};
 use mpss_routing::CodeOwner;
 use mpss_routing::dispatch::PaymentSlot;
 use mpss_secrets::code_digits::CodeDigits;
@@ -27,8 +30,12 @@ pub struct OrderByCode {
     pub product: ProductId,
     /// The payment code.
     pub code: CodeDigits,
-    /// The sale, without its `code`.
-    pub sale: TillSale,
+    /// The till.
+    pub terminal: TerminalId,
+    /// The till's number for the sale.
+    pub reference: Box<OrderReference>,
+    /// An open amount, in fen; `None` for the price.
+    pub amount: Option<Money>,
 }
 
 impl Serving {
@@ -76,10 +83,15 @@ impl Serving {
             location,
             product: params.product,
             quantity: 1,
+            amount: params.amount,
+            reference: Some(params.reference),
             account: AccountSelector::Id(owner.account),
             channel: Channel::Pos,
             password_check: None,
-            kind: mpss_domain::PurchaseKind::Till(Box::new(TillSale { code: code.flatten(), ..params.sale })),
+            kind: mpss_domain::PurchaseKind::Till(Box::new(TillSale {
+                terminal: params.terminal,
+                code: code.flatten(),
+            })),
         };
         let command = Command::PlaceOrder(purchase);
         let placed = self.context.propose(&request, command).await?;

@@ -8,10 +8,11 @@
 
 use std::time::Duration;
 
-use mpss_domain::command;
+use mpss_domain::command::{self, ReservedPart};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{
-    AccountSelector, Channel, Command, Msisdn, OrderId, OrderStatus, ProductId, Refusal, Reply, SpId, State,
+    AccountSelector, Channel, Command, Money, Msisdn, OrderId, OrderReference, OrderStatus, ProductId, Refusal, Reply,
+    SpId, State,
 };
 use mpss_routing::wire::RemotePaymentStatus;
 
@@ -30,6 +31,10 @@ pub struct ChargeRequest {
     pub msisdn: Msisdn,
     /// Quantity.
     pub quantity: u32,
+    /// An open amount, in fen; `None` for the price.
+    pub amount: Option<Money>,
+    /// The SP's own number for the order.
+    pub reference: Option<Box<OrderReference>>,
     /// The account to debit.
     pub account: AccountSelector,
     /// The channel of the request.
@@ -44,7 +49,7 @@ impl Serving {
     /// # Errors
     /// [`Refusal::ProductNotFound`] also for another SP's product; otherwise as [`Serving::place_order`].
     pub async fn request_charge(&self, request: CallerRequest, params: ChargeRequest) -> Result<Reply, RequestError> {
-        let ChargeRequest { sp, product, msisdn, quantity, account, channel, reserve } = params;
+        let ChargeRequest { sp, product, msisdn, quantity, amount, reference, account, channel, reserve } = params;
         let query = |state: &State| state.product(product).map(|product| product.terms().sp);
         // A product never changes its SP, so only a mismatch can be due to a stale replica.
         let replica = &self.context.replica;
@@ -54,7 +59,18 @@ impl Serving {
         }
         let kind = OrderKind::Consent { reserve };
         let location = Location::unclaimed(self.context.province);
-        let order = PlaceOrder { msisdn, product, quantity, account, password: None, channel, location, kind };
+        let order = PlaceOrder {
+            msisdn,
+            product,
+            quantity,
+            amount,
+            reference,
+            account,
+            password: None,
+            channel,
+            location,
+            kind,
+        };
         self.place_order(request, order).await
     }
 
@@ -69,7 +85,7 @@ impl Serving {
         self.context.replica.wait_for(timeout, decided).await
     }
 
-    /// Charges `quantity` units of a reservation and releases the rest.
+    /// Charges a part of a reservation and releases the rest.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed, or the home province does not respond.
@@ -77,10 +93,10 @@ impl Serving {
         &self,
         request: CallerRequest,
         order: OrderId,
-        quantity: u32,
+        part: ReservedPart,
     ) -> Result<Reply, RequestError> {
         let home_check = self.check_payer_at_home(order).await?;
-        let charge = Command::ChargeReservation(command::ChargeReservation { order, quantity, home_check });
+        let charge = Command::ChargeReservation(command::ChargeReservation { order, part, home_check });
         self.propose(&request, charge).await
     }
 

@@ -18,8 +18,8 @@ use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::{
-    AccountSelector, Channel, Command, Money, Msisdn, OrderId, Outcome, PasswordCheck, ProductId, ProvinceId, Purchase,
-    Refusal, Reply,
+    AccountSelector, Channel, Command, Money, Msisdn, OrderId, OrderReference, Outcome, PasswordCheck, ProductId,
+    ProvinceId, Purchase, Refusal, Reply,
 };
 use mpss_routing::Route;
 use mpss_secrets::password::authorization::PayerProof;
@@ -70,6 +70,10 @@ pub struct PlaceOrder {
     pub product: ProductId,
     /// Quantity.
     pub quantity: u32,
+    /// An open amount, in fen; `None` for the price.
+    pub amount: Option<Money>,
+    /// The SP's own number for the order.
+    pub reference: Option<Box<OrderReference>>,
     /// The account to debit.
     pub account: AccountSelector,
     /// The buyer's password, or its authorization. `None` for a bill paid without one, and for a purchase confirmed by SMS.
@@ -98,8 +102,8 @@ pub enum OrderKind {
     },
     /// A plain purchase that is refused unless its total is this amount.
     Quoted(Money),
-    /// A payment of this amount at a printed sign.
-    Sign(mpss_domain::base::ids::TerminalId, Money),
+    /// A payment at this printed sign.
+    Sign(mpss_domain::base::ids::TerminalId),
 }
 
 /// The buyer's password input.
@@ -199,7 +203,7 @@ impl Serving {
         let kind = match &params.kind {
             OrderKind::Plain => command::PurchaseKind::Plain,
             &OrderKind::Quoted(amount) => command::PurchaseKind::Quoted(amount),
-            &OrderKind::Sign(sign, amount) => command::PurchaseKind::Sign(sign, amount),
+            &OrderKind::Sign(sign) => command::PurchaseKind::Sign(sign),
             &OrderKind::Bill(bill) => command::PurchaseKind::Bill { bill: Box::new(bill), without_password },
             OrderKind::Recipient(to, quoted) => {
                 command::PurchaseKind::Shipped(Box::new(recipients::encrypt(&self.context, msisdn, to)?), *quoted)
@@ -216,6 +220,8 @@ impl Serving {
                 location,
                 product,
                 quantity,
+                amount: params.amount,
+                reference: params.reference.clone(),
                 account,
                 channel,
                 password_check: check,

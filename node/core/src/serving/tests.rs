@@ -312,7 +312,7 @@ async fn reversal_with_unreachable_home_province_returns_reversing() {
 /// Builds a terminal's order that is paid with a code from the other province.
 async fn by_code(node: &TestNode, product: ProductId) -> OrderByCode {
     let code = CodeDigits::draw(sichuan(), &mpss_runtime::real::OsRandom);
-    OrderByCode { product, code, sale: node.till_sale(product).await }
+    node.till_sale(product, code).await
 }
 
 async fn bike(node: &TestNode) -> ProductId {
@@ -442,11 +442,14 @@ async fn reservation_captures_only_the_charged_amount() {
     assert_eq!(node.serving.until_decided(id, RAIL_WAIT).await, Some(OrderStatus::Reserved));
     let request = node.request();
     node.peers.behave(HomeFaults::Unreachable);
-    let unchecked = node.serving.charge_reservation(request.clone(), id, 2).await;
+    let unchecked = node.serving.charge_reservation(request.clone(), id, command::ReservedPart::Units(2)).await;
     assert!(matches!(unchecked, Err(RequestError::Unavailable(_))), "{unchecked:?}");
     node.peers.behave(HomeFaults::Responds);
-    let charged = node.serving.charge_reservation(request.clone(), id, 2).await.unwrap();
-    assert_eq!(node.serving.charge_reservation(request, id, 2).await.unwrap(), Reply { replayed: true, ..charged });
+    let charged = node.serving.charge_reservation(request.clone(), id, command::ReservedPart::Units(2)).await.unwrap();
+    assert_eq!(
+        node.serving.charge_reservation(request, id, command::ReservedPart::Units(2)).await.unwrap(),
+        Reply { replayed: true, ..charged }
+    );
     let payment = reserved.payment.to_string();
     node.peers.until("the capture reaches the home province", |books| books.captured.contains_key(&payment)).await;
     assert_eq!(node.peers.records().captured[&payment], Some(200));
@@ -461,6 +464,31 @@ async fn reservation_captures_only_the_charged_amount() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn refund_of_a_partly_charged_reservation_does_not_overtake_its_capture() {
+    let node = TestNode::start().await;
+    let product = node.open_amount_product(Scope::Roaming).await;
+    let reply = node.serving.place_order(node.request(), confirmed_order(product, 1, true)).await.unwrap();
+    let id = order_of(&reply);
+    let _actors = node.actors().await;
+    let payment = until(&node, id, status(OrderStatus::Reserved)).await.payment.to_string();
+    node.peers.behave(HomeFaults::Unreachable);
+    let part = command::ReservedPart::Amount(Money::fen(30));
+    node.propose(Command::ChargeReservation(command::ChargeReservation { order: id, part, home_check: Some(Ok(())) }))
+        .await;
+    until(&node, id, status(OrderStatus::Delivered)).await;
+    // The capture now waits for its next attempt.
+    node.peers.until("the capture fails", |books| books.calls.iter().any(|call| call.ends_with("/capture"))).await;
+    node.peers.behave(HomeFaults::Responds);
+    node.propose(Command::RefundOrder(command::RefundOrder { order: id, amount: Money::fen(10), note: String::new() }))
+        .await;
+    until(&node, id, status(OrderStatus::PartlyRefunded)).await;
+    let records = node.peers.records();
+    let captures_first = records.calls.iter().take_while(|call| !call.ends_with("/refunds"));
+    assert!(captures_first.filter(|call| call.ends_with("/capture")).count() >= 2, "{:?}", records.calls);
+    assert_eq!(records.captured[&payment], Some(30));
+}
+
+#[tokio::test(start_paused = true)]
 async fn reservation_unknown_to_restored_home_province_is_not_charged() {
     let node = TestNode::start().await;
     let product = node.product(Scope::Roaming).await;
@@ -469,7 +497,7 @@ async fn reservation_unknown_to_restored_home_province_is_not_charged() {
     let _actors = node.actors().await;
     let reserved = until(&node, id, status(OrderStatus::Reserved)).await;
     node.peers.insert_payment(&reserved.payment.to_string(), RemotePaymentStatus::Unknown, None);
-    let result = node.serving.charge_reservation(node.request(), id, 1).await;
+    let result = node.serving.charge_reservation(node.request(), id, command::ReservedPart::Units(1)).await;
     assert!(matches!(result, Err(RequestError::Refused { refusal: Refusal::PaymentNotFound, .. })), "{result:?}");
     node.serving.release_reservation(node.request(), id).await.unwrap();
     until(&node, id, status(OrderStatus::Reversed)).await;
@@ -487,6 +515,8 @@ async fn sp_can_charge_only_for_its_own_products() {
         product,
         msisdn: local(1),
         quantity: 1,
+        amount: None,
+        reference: None,
         account: AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
         channel: Channel::Web,
         reserve: false,

@@ -79,6 +79,8 @@ async fn trade(node: &TestNode) -> Vec<Expected> {
                 location: guangdong(),
                 product,
                 quantity: 1 + pick(3) as u32,
+                amount: None,
+                reference: None,
                 account: AccountSelector::Kind(AccountKind::StoredValue),
                 channel: [Channel::App, Channel::Sms, Channel::Web][pick(3)],
                 password_check: is_local.then_some(PasswordCheck {

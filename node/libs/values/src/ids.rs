@@ -2,6 +2,7 @@
 
 use mpss_domain::accounting::{cash, counterparty};
 use mpss_domain::base::ids::{self, IssuedId};
+use mpss_domain::base::order_reference;
 
 use crate::patterns::{self, id_pattern};
 use crate::textual::{TextForm, Textual};
@@ -64,6 +65,7 @@ identifiers! {
     ids::SpKeyId "2026-a", EXTERNAL;
     ids::TrackingNumber "SF1020304050607", EXTERNAL;
     ids::UppNumber "UPP202601010000001", Syntax::Pattern(|| "[A-Za-z0-9._-]{1,32}".to_owned());
+    order_reference::OrderReference "SO-20260101-0042", Syntax::Pattern(|| "[!-~]{1,64}".to_owned());
     counterparty::Counterparty "bank", Syntax::Pattern(patterns::counterparty);
     cash::CashTarget "settlement:N20260101120000000-44-00001", Syntax::Pattern(patterns::cash_target);
 }

@@ -19,7 +19,8 @@ use super::changes::{self, LastChanges};
 fn to_json(terms: &Terms) -> Value {
     json!({
         "title": terms.title, "application": terms.application.name(), "scope": terms.scope.name(),
-        "price": Yuan(terms.price).to_string(), "delivery_deadline_ms": terms.delivery_deadline_ms,
+        "price": Yuan(terms.price).to_string(), "open_amount": terms.has_open_amount,
+        "delivery_deadline_ms": terms.delivery_deadline_ms,
     })
 }
 
@@ -36,7 +37,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
             Cell::text(&row.title).link(format!("{PRODUCTS}/{}", row.product_id)).caption(&row.product_id),
             Cell::text(&row.merchant).link(format!("{MERCHANTS}/{}", row.sp)),
             Cell::text(row.application.label(lang)).caption(row.scope.label(lang)),
-            Cell::yuan(row.price),
+            row.price_cell(lang),
             row.status_cell(lang),
         ];
         last.row(&row.product_id, cells)

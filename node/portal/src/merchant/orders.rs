@@ -8,6 +8,7 @@ use mpss_client::support::why::explain_order;
 use mpss_client::{OrderResponse, endpoints};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::time::DAY_MS;
+use mpss_domain::cold::NaturalKey;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, OrderId, SpId, State};
 use mpss_formats::csv;
@@ -26,6 +27,8 @@ const FILE_ROWS_MAX: usize = 500_000;
 /// An order as its merchant sees it.
 struct Row {
     order_id: String,
+    /// The merchant's own number; may be empty.
+    reference: String,
     at: Timestamp,
     title: String,
     quantity: u32,
@@ -62,9 +65,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let statuses = STATUSES.iter().map(|status| (*status, label(request.lang, status)));
     let statuses = [("", request.t("全部", "All"))].into_iter().chain(statuses);
     page.form(
-        Form::search(&request, "/sp/orders", request.t("商品、订单号或买家", "Product, order number or buyer"))
-            .field(Field::day("day", request.t("日期", "Date")).value(query.get("day")))
-            .field(Field::select("status", status, statuses).value(query.get("status"))),
+        Form::search(
+            &request,
+            "/sp/orders",
+            request.t("商品、订单号、商户订单号或买家", "Product, order number, your reference or buyer"),
+        )
+        .field(Field::day("day", request.t("日期", "Date")).value(query.get("day")))
+        .field(Field::select("status", status, statuses).value(query.get("status"))),
     );
 
     if incomplete {
@@ -90,8 +97,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         Cell::default(),
     ];
     let mut table = page.listing(table, found, |row| {
+        let numbers = if row.reference.is_empty() {
+            row.order_id.clone()
+        } else {
+            format!("{} · {}", row.order_id, row.reference)
+        };
         [
-            Cell::text(&row.title).link(format!("/sp/orders/{}", row.order_id)).caption(&row.order_id),
+            Cell::text(&row.title).link(format!("/sp/orders/{}", row.order_id)).caption(numbers),
             Cell::time(row.at),
             Cell::text(&row.buyer),
             Cell::count(row.quantity),
@@ -126,7 +138,7 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<Matc
     let mut keep = |state: &State, order: &mpss_domain::Order| {
         let row = Row::of(state, order);
         if (status.is_empty() || row.status.name() == status)
-            && request.matches_search(&[&row.title, &row.order_id, &row.buyer])
+            && request.matches_search(&[&row.title, &row.order_id, &row.reference, &row.buyer])
         {
             rows.push(row);
         }
@@ -138,6 +150,14 @@ async fn search(request: &PageRequest, sp: SpId, at_least: usize) -> Result<Matc
             keep(&state, order);
         }
         return Ok(Matches { rows, ..Matches::default() });
+    }
+    if let Ok(reference) = request.query.get("q").trim().parse() {
+        let state = records.with_evicted(vec![NaturalKey::Reference(sp, reference).into()]).await?;
+        let found = state.order_by_reference(sp, reference).filter(|order| period.contains(&order.id.issued_at()));
+        if let Some(order) = found {
+            keep(&state, order);
+            return Ok(Matches { rows, ..Matches::default() });
+        }
     }
     let (mut retained, mut incomplete) = (0, false);
     loop {
@@ -155,6 +175,7 @@ impl Row {
     fn of(state: &State, order: &mpss_domain::Order) -> Self {
         Self {
             order_id: order.id.to_string(),
+            reference: state.reference_of(order.id).map(|reference| reference.to_string()).unwrap_or_default(),
             at: order.timeline.first().map_or(LogTime(0), |entry| entry.at).into(),
             status: order.status.into(),
             title: state.terms_of(order).map_or_else(String::new, |terms| terms.title.clone()),
@@ -178,8 +199,17 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
         );
         return Ok(request.message(StatusCode::BAD_REQUEST, text, "invalid_choice"));
     }
-    let mut writer =
-        csv::Writer::new(&["order_id", "at", "title", "quantity", "amount", "refunded", "status", "buyer"]);
+    let mut writer = csv::Writer::new(&[
+        "order_id",
+        "at",
+        "title",
+        "quantity",
+        "amount",
+        "refunded",
+        "status",
+        "buyer",
+        "reference",
+    ]);
     for row in rows {
         writer.row(&[
             csv::Cell::Plain(&row.order_id),
@@ -190,10 +220,11 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
             csv::Cell::Plain(&row.refunded.to_string()),
             csv::Cell::Plain(row.status.name()),
             csv::Cell::Plain(&row.buyer),
+            csv::Cell::Named(&row.reference),
         ]);
     }
     if incomplete {
-        writer.row(&["incomplete: record_lost", "", "", "", "", "", "", ""].map(csv::Cell::Plain));
+        writer.row(&["incomplete: record_lost", "", "", "", "", "", "", "", ""].map(csv::Cell::Plain));
     }
     // Spreadsheets need the byte order mark to detect UTF-8.
     let text = ["\u{feff}".as_bytes(), &writer.take()].concat();
@@ -207,10 +238,14 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
 /// Returns the order in the path, or a 404 page if it belongs to another merchant.
 async fn own_order(request: &PageRequest, sp: SpId) -> Result<OrderResponse, ErrorPage> {
     let id = request.id().parse::<OrderId>().map_err(|_| request.not_found())?;
-    let own = |state: &State| state.order(id).filter(|order| order.sp == sp).map(|order| ((), Some(order.msisdn)));
+    let own = |state: &State| {
+        state.order(id).filter(|order| order.sp == sp).map(|order| (state.reference_of(id), Some(order.msisdn)))
+    };
     let found = request.or_error_page(request.find(Permission::SpOwn, id, id.to_string(), own).await)?;
-    found.ok_or_else(|| request.not_found())?;
-    request.or_error_page(request.api().call(endpoints::order(request.id())).await)
+    let reference = found.ok_or_else(|| request.not_found())?.map(Into::into);
+    let order = request.or_error_page(request.api().call(endpoints::order(request.id())).await)?;
+    // The API masks a reference that looks like a phone number.
+    Ok(OrderResponse { reference, ..order })
 }
 
 pub(super) async fn show_one(request: PageRequest) -> PageResult {

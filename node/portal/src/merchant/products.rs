@@ -16,7 +16,7 @@ use mpss_values::ProductStatus;
 const APPLICATIONS: [&str; 6] = ["bill_payment", "lottery", "card_sale", "shopping", "pay_per_use", "ticketing"];
 const SCOPES: [&str; 3] = ["local", "roaming", "national"];
 /// Fields of the product form. An empty deadline selects the application's default.
-const FIELDS: [&str; 5] = ["title", "application", "scope", "price", "delivery_deadline_ms"];
+const FIELDS: [&str; 6] = ["title", "application", "scope", "price", "open_amount", "delivery_deadline_ms"];
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let (_, sp) = request.require_merchant()?;
@@ -38,7 +38,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             Cell::text(&row.title).link(format!("/sp/products/{}", row.product_id)),
             Cell::text(row.application.label(request.lang)),
             Cell::text(row.scope.label(request.lang)),
-            Cell::yuan(row.price),
+            row.price_cell(request.lang),
             row.status_cell(request.lang),
         ]
     });
@@ -75,23 +75,30 @@ fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Opt
         ]);
     }
 
-    let [title, application, scope, price, deadline] = match product.filter(|_| request.form.all("title").is_empty()) {
-        Some(ProductResponse { title, application, scope, price, delivery_deadline_ms, .. }) => [
-            title.clone(),
-            application.to_string(),
-            scope.to_string(),
-            price.to_string(),
-            delivery_deadline_ms.to_string(),
-        ],
-        None => FIELDS.map(|name| request.form.get(name).to_owned()),
-    };
+    let [title, application, scope, price, open_amount, deadline] =
+        match product.filter(|_| request.form.all("title").is_empty()) {
+            Some(ProductResponse { title, application, scope, price, open_amount, delivery_deadline_ms, .. }) => [
+                title.clone(),
+                application.to_string(),
+                scope.to_string(),
+                price.to_string(),
+                open_amount.to_string(),
+                delivery_deadline_ms.to_string(),
+            ],
+            None => FIELDS.map(|name| request.form.get(name).to_owned()),
+        };
     let option = |value: &'static str| (value, label(request.lang, value));
+    let open_label = request.t(
+        "自定金额：每笔可收取不超过价格的任意金额（仅限便捷支付类）",
+        "Open amount: each order may have any amount up to the price (pay-per-use only)",
+    );
     let form = Form::post(&action)
         .hidden("delivery_deadline_ms", [deadline])
         .field(Field::input("title", request.t("商品名称", "Product name"), "maxlength=100").value(title).required())
         .field(Field::select("application", request.t("类型", "Type"), APPLICATIONS.map(option)).value(application))
         .field(Field::select("scope", request.t("适用用户", "Available to"), SCOPES.map(option)).value(scope))
-        .field(Field::amount("price", request.t("价格（元）", "Price (yuan)")).value(price));
+        .field(Field::amount("price", request.t("价格（元）", "Price (yuan)")).value(price))
+        .field(Field::checkbox("open_amount", open_label).value(open_amount));
     page.hint(request.t("商品经审核后上架。", "Products are reviewed before they go on sale."));
     page.form(form.vertical().button(request.t("提交审核", "Submit for review")));
     if product.is_some_and(|product| product.status == ProductStatus::Published) {
@@ -102,9 +109,14 @@ fn render(request: &PageRequest, product: Option<&ProductResponse>, problem: Opt
 
 /// Builds the API request body from the submitted product form.
 fn terms(request: &PageRequest, sp: SpId) -> ProductRequest<'_> {
-    let [title, application, scope, price, deadline] = FIELDS.map(|name| request.form.get(name));
+    let [title, application, scope, price, open_amount, deadline] = FIELDS.map(|name| request.form.get(name));
     let terms = ProductRequest::new("", title, application, scope, price);
-    ProductRequest { sp_id: sp.to_string().into(), delivery_deadline_ms: deadline.parse().ok(), ..terms }
+    ProductRequest {
+        sp_id: sp.to_string().into(),
+        open_amount: open_amount == "true",
+        delivery_deadline_ms: deadline.parse().ok(),
+        ..terms
+    }
 }
 
 pub(super) async fn upload(request: PageRequest) -> PageResult {

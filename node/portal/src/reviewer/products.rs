@@ -71,7 +71,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             flag(request.lang, &words, &row.title),
             Cell::text(&row.merchant),
             Cell::text(row.application.label(request.lang)).caption(row.scope.label(request.lang)),
-            Cell::yuan(row.price),
+            row.price_cell(request.lang),
             Cell::exact_duration(request.lang, row.delivery_deadline_ms.into()),
             Cell::time(row.uploaded_at).caption(&row.uploaded_by),
             row.status_cell(request.lang),

@@ -10,7 +10,7 @@ use utoipa::{OpenApi, ToSchema};
 
 /// Orders to deliver or to cancel.
 #[derive(ToSchema)]
-#[schema(as = WebhookPaths)]
+#[schema(as = WebhookBatch)]
 #[allow(dead_code, reason = "only describes the schema")]
 struct WebhookBatch {
     /// One or more entries, each for a different order.
@@ -32,6 +32,8 @@ struct Webhook {
     kind: WebhookEvent,
     /// The order.
     order_id: OrderId,
+    /// Your own number for the order (商户订单号), if you gave it one.
+    reference: Option<mpss_values::OrderReference>,
     /// Your id.
     sp_id: SpId,
     /// The product.
@@ -154,7 +156,7 @@ struct BillDetails {
 /// Posted to your webhook URL, signed with the platform's key (`GET /v1/keys`), and retried until each order has a
 /// result. Respond within seconds; if delivery takes longer, accept the order first.
 #[utoipa::path(
-    post, path = "webhooks", tag = "sp", operation_id = "receive_webhooks",
+    post, path = "webhooks", tag = "webhooks", operation_id = "receive_webhooks",
     request_body = WebhookBatch,
     responses((status = 200, description = "The SP's response", body = WebhookResults)),
 )]
@@ -165,7 +167,7 @@ fn webhooks() {}
 ///
 /// Posted to the same URL when a subscriber looks up a bill. Only SPs with bill products receive it.
 #[utoipa::path(
-    post, path = "bill_query", tag = "sp", operation_id = "receive_bill_query",
+    post, path = "bill_query", tag = "webhooks", operation_id = "receive_bill_query",
     request_body = BillQueryRequest,
     responses((status = 200, description = "The SP's response", body = BillQueryResponse)),
 )]

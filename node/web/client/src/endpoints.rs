@@ -214,9 +214,18 @@ pub fn decide_approval(id: &str, approved: bool) -> Request {
 }
 
 /// Requests a payment from the subscriber's default account, to be confirmed by SMS. The SP must sign the request.
-pub fn sp_request_charge(msisdn: &str, product: &str, quantity: u32) -> Request {
-    let body = SpChargeRequest { msisdn: msisdn.into(), product_id: product.into(), quantity, reserve: false };
+pub fn sp_request_charge(body: &SpChargeRequest) -> Request {
     Request::at("POST", &["sp", "charges"]).json(body)
+}
+
+/// Charges all or part of a reservation. Its SP must sign the request.
+pub fn sp_charge_reservation(id: &str, body: &crate::SpChargeReservationRequest) -> Request {
+    Request::at("POST", &["sp", "orders", id, "charge"]).json(body)
+}
+
+/// Finds an order by its SP's reference. The SP must sign the request.
+pub fn sp_find_order(reference: &str) -> Request {
+    Request::at("GET", &["sp", "orders"]).query(&[("reference", reference)])
 }
 
 /// Reverses an order. Its SP must sign the request.

@@ -220,8 +220,11 @@ pub struct OrderResponse {
     /// Quantity.
     #[schema(example = 1)]
     pub quantity: u32,
-    /// Price times quantity, or what the bill comes to, in yuan.
+    /// Price times quantity, or the amount of a bill or an open amount, in yuan.
     pub amount: Yuan,
+    /// The SP's own number for the order (商户订单号).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reference: Option<mpss_values::OrderReference>,
     /// Number of the bill that the order pays.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bill_number: Option<BillNumber>,
@@ -385,12 +388,48 @@ pub struct SpChargeRequest {
     pub msisdn: Input<PhoneNumber>,
     /// Id of the product.
     pub product_id: Input<ProductId>,
-    /// Quantity.
+    /// Quantity; default 1. It is always 1 with `amount`, and for a product with `open_amount`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1000, example = 1)]
-    pub quantity: u32,
+    pub quantity: Option<u32>,
+    /// The amount in yuan, up to the price of a product with `open_amount`. Default: the price times the quantity.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amount: Option<Input<Yuan>>,
+    /// The SP's own number for the order (商户订单号). It must differ from those of the SP's other orders of the
+    /// retention period (90 days), including the declined ones and those of its tills.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reference: Option<Input<mpss_values::OrderReference>>,
     /// If true, the amount is only reserved until the SP captures it.
     #[serde(default)]
     pub reserve: bool,
+}
+
+impl SpChargeRequest {
+    /// Creates a request for one unit of a product, at its price and without a reference.
+    pub fn new(msisdn: &str, product: &str) -> Self {
+        Self {
+            msisdn: msisdn.into(),
+            product_id: product.into(),
+            quantity: None,
+            amount: None,
+            reference: None,
+            reserve: false,
+        }
+    }
+}
+
+/// A request to charge all or part of a reservation. Without `amount` and `quantity`, all of it is charged.
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = SpChargeReservation, example = json!({ "amount": "8.00" }))]
+pub struct SpChargeReservationRequest {
+    /// The amount to charge, in yuan. Unless the product has `open_amount`, it is the price of whole units.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amount: Option<Input<Yuan>>,
+    /// The number of units to charge, instead of `amount`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(minimum = 1, maximum = 1000, example = 1)]
+    pub quantity: Option<u32>,
 }
 
 /// An SP's request to reverse an order.

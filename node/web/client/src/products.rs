@@ -25,6 +25,10 @@ pub struct ProductRequest<'a> {
     pub scope: Input<Scope>,
     /// Price of one, in yuan. A product of price 0 is sold one unit at a time.
     pub price: Input<Yuan>,
+    /// Whether an order may have any amount up to the price (自定金额). Only for `pay_per_use`; default false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schema(example = false)]
+    pub open_amount: bool,
     /// Time the SP has to deliver, in ms. The default depends on the application.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
@@ -46,6 +50,7 @@ impl<'a> ProductRequest<'a> {
             application: application.into(),
             scope: scope.into(),
             price: price.into(),
+            open_amount: false,
             delivery_deadline_ms: None,
         }
     }
@@ -132,6 +137,9 @@ pub struct CatalogueProduct {
     pub scope: Scope,
     /// Price of one, in yuan.
     pub price: Yuan,
+    /// Whether an order may have any amount up to the price; absent if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub open_amount: bool,
     /// Time the SP has to deliver, in ms.
     pub delivery_deadline_ms: u32,
     /// The version of its terms, counting from 1.
@@ -163,6 +171,9 @@ pub struct ProductResponse {
     pub scope: Scope,
     /// Price of one, in yuan.
     pub price: Yuan,
+    /// Whether an order may have any amount up to the price; absent if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub open_amount: bool,
     /// Time the SP has to deliver, in ms.
     pub delivery_deadline_ms: u32,
     /// Status of a product. A deleted product is not found.

@@ -81,7 +81,7 @@ pub struct ProblemDocument<'a> {
     /// The invalid field, query parameter or header, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     field: Option<&'a str>,
-    /// The order that was recorded and declined, if any.
+    /// The order that was recorded and declined, if any. With `reference_used`: the order that has the reference.
     #[serde(skip_serializing_if = "Option::is_none")]
     order_id: Option<values::OrderId>,
     /// End of the lock or ban, if known.
@@ -267,6 +267,10 @@ impl Problem {
             Cause::Refused(Refusal::TicketUsed(at)) => Some(at.into()),
             _ => None,
         };
+        let order = match self.cause {
+            Cause::Refused(Refusal::ReferenceUsed(order)) => order,
+            _ => self.order,
+        };
         let with_subject = match self.cause {
             Cause::Refused(Refusal::PayoutDebited(id) | Refusal::PayoutAccountFailed(id)) => {
                 Some(format!("Settlement {id}: {title}"))
@@ -296,7 +300,7 @@ impl Problem {
             number,
             retryable,
             field: self.field.as_deref(),
-            order_id: self.order.map(Into::into),
+            order_id: order.map(Into::into),
             until,
             checked_at,
             cause,

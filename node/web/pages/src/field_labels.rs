@@ -484,6 +484,7 @@ const FIELDS: &[(&str, &str, &str)] = &[
     ("terminal_id", "终端编号", "Terminal ID"),
     ("roaming_product_id", "漫游用户适用的商品", "Product for visitors"),
     ("fixed_price", "固定金额", "Fixed price"),
+    ("open_amount", "自定金额（价格为单笔上限）", "Open amount (the price is the maximum)"),
     ("blocked_at", "停用时间", "Blocked at"),
     ("terminals", "终端与收款码", "Tills and signs"),
     ("imported_by", "上传人", "Uploaded by"),

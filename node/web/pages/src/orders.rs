@@ -68,6 +68,7 @@ pub fn add_facts(page: &mut PageBuilder<'_>, order: &OrderResponse, extra: Vec<(
         (request.t("收款终端", "Till or sign"), Cell::maybe(terminal_name(request, order))),
         (request.t("账单号", "Bill number"), Cell::maybe(order.bill_number.as_ref())),
         (request.t("订单号", "Order number"), Cell::text(&order.order_id)),
+        (request.t("商户订单号", "Merchant's reference"), Cell::maybe(order.reference.as_ref())),
     ];
     facts.extend(extra);
     page.facts(facts);

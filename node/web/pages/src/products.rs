@@ -31,6 +31,8 @@ pub struct ProductRow {
     pub scope: Scope,
     /// The price, in yuan.
     pub price: Yuan,
+    /// True if an order may have any amount up to the price.
+    pub has_open_amount: bool,
     /// The time allowed for delivery, in ms.
     pub delivery_deadline_ms: u32,
     /// The status, as the API spells it.
@@ -59,6 +61,7 @@ impl ProductRow {
             application: terms.application.into(),
             scope: terms.scope.into(),
             price: Yuan(terms.price),
+            has_open_amount: terms.has_open_amount,
             delivery_deadline_ms: terms.delivery_deadline_ms,
             status: (&product.status).into(),
             rejected_because: match &product.status {
@@ -68,6 +71,12 @@ impl ProductRow {
             uploaded_by: product.uploaded_by.clone(),
             uploaded_at: product.uploaded_at.into(),
         }
+    }
+
+    /// Returns the price, marked as the maximum if the amount is open.
+    pub fn price_cell(&self, lang: Lang) -> Cell {
+        let price = Cell::yuan(self.price);
+        if self.has_open_amount { price.caption(lang.t("自定金额上限", "Open amount, at most")) } else { price }
     }
 
     /// Returns the status badge, with the reason of a rejection below it.

@@ -244,6 +244,7 @@ async fn webhooks_need_valid_signature_once_keys_are_set() {
     let spawner = std::sync::Arc::new(mpss_runtime::real::TokioSpawner::new());
     let env = mpss_runtime::real::env_over(dir.path(), transport, spawner).expect("an environment");
     let webhook = || Webhook {
+        reference: None,
         webhook_id: "44-7".into(),
         event_number: Some(1),
         kind: WebhookKind::Deliver,

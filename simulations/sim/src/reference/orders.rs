@@ -28,6 +28,8 @@ pub(super) struct Sale {
     pub(super) scope: Scope,
     pub(super) quantity: u32,
     pub(super) amount: Money,
+    /// The SP's own number for it.
+    pub(super) reference: Option<Box<mpss_domain::OrderReference>>,
     pub(super) account: AccountSelector,
     pub(super) channel: Channel,
     pub(super) epoch: u64,

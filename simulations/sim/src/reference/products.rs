@@ -40,6 +40,9 @@ impl Reference {
         if terms.price.as_fen() != 0 {
             check_amount(terms.price)?;
         }
+        if terms.has_open_amount && (terms.application != Application::PayPerUse || terms.price.as_fen() == 0) {
+            return Err(Refusal::OpenAmountInvalid);
+        }
         let mut terms = terms.clone();
         if terms.delivery_deadline_ms == 0 {
             terms.delivery_deadline_ms = if terms.application == Application::PayPerUse { 15_000 } else { 60_000 };

@@ -93,6 +93,15 @@ impl Reference {
             ) if !found.replayed => {
                 self.follow_pruned_bill(purchase, **bill, &found.outcome);
             }
+            // A longer retention period does not bring back the reference of an order that is already pruned.
+            Command::PlaceOrder(ref purchase) if purchase.reference.is_some() && !found.replayed => {
+                if let Err(used @ Refusal::ReferenceUsed(Some(order))) = self.check_deal(purchase, (None, None))
+                    && !refused(used)
+                    && self.order_may_be_gone(order)
+                {
+                    self.prune_order(order);
+                }
+            }
             Command::RecordDeliveries(command::RecordDeliveries { ref responses }) => {
                 self.settle_late_acceptances(responses, journal)
             }

@@ -1,10 +1,11 @@
 //! Purchases (购买; source §4.2, §6.3). Refusals are checked in this order: request id, quantity
-//! and amount, number, product, SP, scope, stock, bill, recipient, draw; then in the home province: account, password,
+//! and amount, number, product, reference, open amount, SP, scope, stock, bill, recipient, draw; then in the home province: account, password,
 //! status, limits, funds.
 
 use std::collections::BTreeMap;
 
 use mpss_domain::base::encrypted::EncryptedRecipient;
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::bills::Bill;
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::orders::OrderEvent;
@@ -12,7 +13,7 @@ use mpss_domain::products::{ProductRef, ProductStatus, Terms};
 use mpss_domain::state::journal::PostingReason;
 use mpss_domain::{
     AccountId, AccountKind, AccountSelector, Effect, HiddenReason, LedgerAccount, LogTime, Money, Msisdn, OrderId,
-    Outcome, PaymentId, ProductId, ProvinceId, Purchase, Refusal, Scope, SmsContent,
+    Outcome, PaymentId, ProductId, ProvinceId, Purchase, Refusal, Scope, SmsContent, SpId,
 };
 
 use super::Reference;
@@ -95,6 +96,7 @@ impl Reference {
             scope: terms.scope,
             quantity,
             amount,
+            reference: purchase.reference.clone(),
             account,
             channel,
             epoch,
@@ -152,7 +154,13 @@ impl Reference {
             let fits = quantity == 1 && bill.amount.as_fen() <= price;
             fen = if fits { i128::from(bill.amount.as_fen().max(0)) } else { 0 };
         }
-        let is_free = price == 0 && quantity == 1 && bill.is_none();
+        if let (None, Some(terms)) = (bill, self.terms_of(product))
+            && (purchase.amount.is_some() || terms.has_open_amount)
+        {
+            let stated = purchase.amount.map_or(price, Money::as_fen);
+            fen = if quantity == 1 { stated.max(0).into() } else { 0 };
+        }
+        let is_free = price == 0 && quantity == 1 && bill.is_none() && purchase.amount.is_none();
         if fen == 0 && !is_free || fen > i128::from(Money::REQUEST_MAX.as_fen()) {
             return Err(Refusal::AmountOutOfRange);
         }
@@ -166,10 +174,18 @@ impl Reference {
         }
         self.check_home(msisdn, home, epoch)?;
         let product = known.ok_or(Refusal::ProductNotFound)?;
+        let terms = &product.versions[product.versions.len() - 1];
+        if let Some(order) = self.order_with_reference(terms.sp, purchase) {
+            return Err(Refusal::ReferenceUsed(Some(order)));
+        }
         if product.status != ProductStatus::Published {
             return Err(Refusal::ProductNotPublished);
         }
-        let terms = &product.versions[product.versions.len() - 1];
+        match purchase.amount {
+            Some(stated) if !terms.has_open_amount && stated != terms.price => return Err(Refusal::AmountNotOpen),
+            Some(stated) if stated > terms.price => return Err(Refusal::AmountAbovePrice),
+            _ => {}
+        }
         if self.sps[&terms.sp].suspended {
             return Err(Refusal::SpSuspended);
         }
@@ -185,6 +201,14 @@ impl Reference {
         self.check_recipient(terms, to)?;
         let draw = self.open_draw(product.id, terms)?;
         Ok(Quote { amount, from_vault, draw })
+    }
+
+    /// Returns the newest order of `sp` with the reference of `purchase`, if it is open or within the retention period.
+    fn order_with_reference(&self, sp: SpId, purchase: &Purchase) -> Option<OrderId> {
+        purchase.reference.as_ref()?;
+        let (id, sale) = self.orders.iter().rfind(|(_, sale)| sale.sp == sp && sale.reference == purchase.reference)?;
+        let age_ms = self.now.0.saturating_sub(id.issued_at().0);
+        (age_ms <= self.policy.retention_ms || !sale.status().is_final()).then_some(*id)
     }
 
     /// Returns the current terms of a product.

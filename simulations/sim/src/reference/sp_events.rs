@@ -36,7 +36,8 @@ impl Reference {
         let count = self.sp_events.0.entry(sp).or_default();
         *count += 1;
         let (number, event) = (*count, SpEvent::Order { order: id, event, before });
-        self.record(None, JournalBody::SpEventPublished { sp, number, event });
+        let reference = self.orders[&id].reference.clone();
+        self.record(None, JournalBody::SpEventPublished { sp, number, event, reference });
     }
 
     pub(super) fn compare_sp_events(&self, state: &State, out: &mut Vec<String>) {

@@ -148,12 +148,23 @@ impl Walk {
             location: province_of(location),
             product,
             quantity,
+            amount: None,
+            reference: None,
             account,
             channel: draw.of(&[Channel::Web, Channel::Sms, Channel::App]),
             password_check: (!draw.one_in(20)).then_some(check_result),
             kind: command::PurchaseKind::Plain,
         };
-        let command = self.with_or_without(at, purchase, draw);
+        let mut command = self.with_or_without(at, purchase, draw);
+        if let Command::PlaceOrder(purchase @ Purchase { kind: command::PurchaseKind::Plain, .. }) = &mut command {
+            if draw.one_in(4) {
+                purchase.reference = Some(Box::new(draw.below(6).to_string().parse().expect("a reference")));
+            }
+            if draw.one_in(8) {
+                purchase.amount = Some(mpss_domain::Money::fen(draw.of(&[0, 1, 999, 1_000, 1_001])));
+                purchase.quantity = draw.of(&[1, 1, 1, purchase.quantity]);
+            }
+        }
         let placed = self.provinces[at].propose(draw, command);
         if let mpss_domain::Outcome::Order(order) = placed {
             self.send_to_home(at, order, draw);

@@ -35,7 +35,8 @@ impl Walk {
                 Application::Shopping,
                 Application::Lottery,
             ] {
-                let terms = Terms { application, ..terms(draw, sp, *scope, Money::yuan(10)) };
+                let has_open_amount = application == Application::PayPerUse;
+                let terms = Terms { application, has_open_amount, ..terms(draw, sp, *scope, Money::yuan(10)) };
                 let Outcome::Product(product) =
                     province.propose_internal(Command::UploadProduct(command::UploadProduct {
                         target: command::UploadTarget::New,
@@ -207,12 +208,14 @@ impl Walk {
 }
 
 fn terms(draw: &mut Draw, sp: SpId, scope: Scope, price: Money) -> Terms {
+    let application = draw.of(&Application::ALL);
     Terms {
         sp,
         title: draw.of(&["goods", "双色球"]).to_owned(),
-        application: draw.of(&Application::ALL),
+        application,
         scope,
         price,
+        has_open_amount: draw.one_in(if application == Application::PayPerUse { 2 } else { 20 }),
         delivery_deadline_ms: draw.of(&[0, 20_000, 90_000]),
     }
 }

@@ -96,7 +96,9 @@ impl Interpreter<'_> {
         let (request, new_id) = match step.keyword() {
             "sp-charge" => {
                 let quantity = step.count("quantity").unwrap_or(1);
-                (endpoints::sp_request_charge(&msisdn, &subject.id, quantity), Some("order_id"))
+                let charge = mpss_client::SpChargeRequest::new(&msisdn, &subject.id);
+                let charge = mpss_client::SpChargeRequest { quantity: Some(quantity), ..charge };
+                (endpoints::sp_request_charge(&charge), Some("order_id"))
             }
             "sp-reverse" => (endpoints::sp_reverse_order(&subject.id, REASON), None),
             "sp-refund" => (endpoints::sp_refund_order(&subject.id, step.value("amount"), REASON), None),

@@ -354,6 +354,8 @@ fn purchase(context: &Context, msisdn: Msisdn, product: ProductId, epoch: u64) -
         location: context.province,
         product,
         quantity: 1,
+        amount: None,
+        reference: None,
         account: AccountSelector::Kind(AccountKind::StoredValue),
         channel: Channel::App,
         password_check: Some(RIGHT_PASSWORD),

@@ -1,4 +1,4 @@
-//! Test data of the sandbox: one SP with a key and a product, and subscribers with predefined replies.
+//! Test data of the sandbox: one SP with a key and two products, and subscribers with predefined replies.
 
 use std::collections::BTreeMap;
 
@@ -15,13 +15,15 @@ use crate::demo::payout_account;
 pub(super) const PASSWORD: &str = "482913";
 /// Path at which the sandbox receives the nodes' webhooks.
 pub(super) const WEBHOOKS_PATH: &str = "/sandbox/node-webhooks";
-/// Price of the product, in yuan.
+/// Price of the product with a fixed price, in yuan.
 const PRICE: &str = "1.00";
 /// Initial balances, sufficient and insufficient, in yuan.
 const RICH: &str = "900.00";
 const POOR: &str = "0.10";
-/// Delivery deadline of the product: a day, in ms.
+/// Delivery deadline of the products: a day, in ms.
 const DELIVERY_MS: u32 = 86_400_000;
+/// The price of the product with an open amount, in yuan.
+const AMOUNT_MAX: &str = "200.00";
 /// Name of the SP's key.
 const KEY: &str = "sandbox";
 
@@ -40,6 +42,8 @@ pub(super) struct TestData {
     pub(super) key_id: String,
     pub(super) secret: String,
     pub(super) product: String,
+    /// The product that takes any amount up to [`AMOUNT_MAX`].
+    pub(super) open_amount_product: String,
     /// Phone numbers by group name.
     pub(super) subscribers: BTreeMap<&'static str, Vec<String>>,
     platform_keys: Value,
@@ -50,6 +54,7 @@ impl TestData {
     pub(super) fn to_json(&self, url: &str, webhook_url: &str) -> Value {
         json!({
             "url": url, "webhook_url": webhook_url, "sp_id": self.sp, "product_id": self.product, "price": PRICE,
+            "open_amount_product_id": self.open_amount_product, "amount_max": AMOUNT_MAX,
             "key": { "key_id": self.key_id, "algorithm": "hmac-sha256", "secret": self.secret },
             "platform_keys": self.platform_keys, "payment_password": PASSWORD, "subscribers": self.subscribers,
         })
@@ -66,7 +71,11 @@ pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Resu
     let key_id = done(set_key).await?.text("signature_key_id").to_owned();
     let mut product = ProductRequest::new(&sp, "沙箱商品", "pay_per_use", "local", PRICE);
     product.delivery_deadline_ms = Some(DELIVERY_MS);
-    let product = set_up.put_on_sale(&product).await?;
+    let product = set_up.put_on_sale(&product).await?.to_string();
+    let mut open = ProductRequest::new(&sp, "沙箱自定金额商品", "pay_per_use", "local", AMOUNT_MAX);
+    open.open_amount = true;
+    open.delivery_deadline_ms = Some(DELIVERY_MS);
+    let open_amount_product = set_up.put_on_sale(&open).await?.to_string();
     let plan = national_plan();
     let mut numbers = subscribers_of(&plan, home());
     let mut subscribers = BTreeMap::new();
@@ -84,7 +93,7 @@ pub(super) async fn create(caller: &Client, nodes: &[String], url: &str) -> Resu
     // An SP needs only the keys that sign webhooks.
     let platform_keys =
         shown["keys"].as_array().into_iter().flatten().filter(|key| key["status"] != "certifies").cloned().collect();
-    Ok(TestData { sp: sp.to_string(), key_id, secret, product: product.to_string(), subscribers, platform_keys })
+    Ok(TestData { sp: sp.to_string(), key_id, secret, product, open_amount_product, subscribers, platform_keys })
 }
 
 fn must(what: &str, response: Response) -> Result<Response, Failure> {

@@ -218,7 +218,9 @@ pub async fn add_lines(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
         let link = order
             .filter(|id| order_exists(id) && console.request.can(Permission::OrderRead))
             .map(|id| format!("{orders}/{id}"));
-        let id = order.map(|id| id.to_string()).or(entry.ours.map(|id| id.to_string())).unwrap_or(entry.theirs);
+        let named =
+            |id: OrderId| if entry.theirs.is_empty() { id.to_string() } else { format!("{id} · {}", entry.theirs) };
+        let id = order.map(named).or(entry.ours.map(|id| id.to_string())).unwrap_or(entry.theirs);
         let earlier = earlier.and_then(|id| console.state.settlement(id));
         let earlier =
             earlier.map(|row| format!("{} {}", console.t("原结算周期", "originally settled in"), period(console, row)));

@@ -88,6 +88,32 @@ async fn reservation_is_partly_captured_or_released() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn open_amount_is_charged_under_its_reference_code_and_reserved_in_part() {
+    const INTERFACE: Interface = Interface::ReserveAmountCharging;
+    let mut fixture = Fixture::open().await;
+    fixture.product = fixture.node.open_amount_product(Scope::Local).await;
+    let sp = fixture.node.context.replica.read(|state| state.product(fixture.product).unwrap().terms().sp);
+    (fixture.router, fixture.in_flight) =
+        router(fixture.node.context.clone(), fixture.node.serving.clone(), Arc::new(TwoSps(sp)));
+    let charge = |amount: &str| format!("<amount>{amount}</amount>{}", fixture.code());
+    assert_eq!(fixture.charges("R0", &charge("2")).await.fault_line(), "SVC0002 charge.amount");
+    let fare = charge("0.37");
+    let (response, order) = futures::join!(fixture.charges("R1", &fare), fixture.confirm(1, true));
+    assert_eq!((response.status, fixture.balance()), (StatusCode::OK, Money::fen(4_963)));
+    let reference = fixture.node.context.replica.read(|state| state.reference_of(order));
+    assert_eq!(reference.unwrap().as_str(), "R1");
+
+    let parts = format!("<endUserIdentifier>{}</endUserIdentifier><charge>{}</charge>", local(1), charge("0.90"));
+    let (_, order) = futures::join!(fixture.call(INTERFACE, "reserveAmount", &parts), fixture.confirm(1, true));
+    let part = format!(
+        "<reservationIdentifier>{order}</reservationIdentifier>\
+         <charge><amount>0.13</amount></charge><referenceCode>C1</referenceCode>"
+    );
+    assert_eq!(fixture.call(INTERFACE, "chargeReservation", &part).await.status, 200);
+    assert_eq!(fixture.balance(), Money::fen(4_950));
+}
+
+#[tokio::test(start_paused = true)]
 async fn charge_goes_to_the_subscribers_default_account() {
     use mpss_domain::accounts::{Language, Tier};
     use mpss_domain::rails::funding::{Billing, FundingSource};

@@ -14,6 +14,7 @@ use mpss_core::caller::CallerRequest;
 use mpss_core::context::Context;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_core::serving::ChargeRequest;
+use mpss_domain::command::ReservedPart;
 use mpss_domain::{AccountId, LogTime, Money, OrderId, ProductId, Refusal, Reply, Request as RequestId, Scope, SpId};
 use mpss_gateways::isag_sps::{IsagSp, IsagSps};
 use mpss_gateways::parlay_x::names::{Family, Interface, Namespaces, Version};
@@ -60,7 +61,7 @@ struct FakePurchases {
     /// The charges that were started, with their request ids.
     started: Mutex<Vec<(RequestId, ChargeRequest)>>,
     /// Reservations captured or released.
-    ended: Mutex<Vec<(RequestId, OrderId, Option<u32>)>>,
+    ended: Mutex<Vec<(RequestId, OrderId, Option<ReservedPart>)>>,
     /// The result of every capture and release.
     ends: Mutex<Result<(), Refusal>>,
 }
@@ -92,6 +93,8 @@ impl Purchases for FakePurchases {
                 location: guangdong(),
                 product: charge.product,
                 quantity: charge.quantity,
+                amount: charge.amount,
+                reference: charge.reference,
                 account: mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
                 channel: mpss_domain::Channel::App,
                 password_check: Some(mpss_domain::PasswordCheck {
@@ -121,9 +124,9 @@ impl Purchases for FakePurchases {
         &self,
         request: CallerRequest,
         order: OrderId,
-        quantity: u32,
+        part: ReservedPart,
     ) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        self.end(request, order, Some(quantity))
+        self.end(request, order, Some(part))
     }
 
     fn release(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>> {
@@ -141,9 +144,9 @@ impl FakePurchases {
         &self,
         request: CallerRequest,
         order: OrderId,
-        quantity: Option<u32>,
+        part: Option<ReservedPart>,
     ) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        self.ended.lock().push((id_of(&request), order, quantity));
+        self.ended.lock().push((id_of(&request), order, part));
         let ends = *self.ends.lock();
         let reply = Reply { outcome: mpss_domain::Outcome::Order(order), index: 1, replayed: false };
         Box::pin(std::future::ready(ends.map(|()| reply).map_err(RequestError::refused)))

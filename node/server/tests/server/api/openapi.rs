@@ -15,7 +15,7 @@ pub(super) fn openapi_document() -> Value {
     serde_json::from_slice(&ROUTES.served).unwrap()
 }
 
-fn operations(document: &Value) -> Vec<(String, &'static str, Value)> {
+pub(super) fn operations(document: &Value) -> Vec<(String, &'static str, Value)> {
     let mut found = Vec::new();
     for (path, item) in document["paths"].as_object().unwrap() {
         for (method, operation) in item.as_object().unwrap() {
@@ -304,7 +304,7 @@ fn every_list_is_paged_or_has_a_stated_bound() {
     assert!(unpaged.is_empty(), "page these lists, or state their bound in UNPAGED: {unpaged:?}");
 }
 
-fn references(value: &Value, found: &mut BTreeSet<String>) {
+pub(super) fn references(value: &Value, found: &mut BTreeSet<String>) {
     match value {
         Value::Object(fields) => {
             if let Some(reference) = fields.get("$ref").and_then(Value::as_str) {
@@ -322,7 +322,6 @@ fn fields_are_described(name: &str, schema: &Value) {
         fields_are_described(name, part);
     }
     for (field, property) in schema["properties"].as_object().into_iter().flatten() {
-        // An object that may be null has its description beside the reference.
         let mut forms = property["oneOf"].as_array().into_iter().flatten().chain([property]);
         let described = forms.any(|form| form["description"].as_str().is_some_and(|text| !text.is_empty()));
         assert!(described || property.get("$ref").is_some(), "{name}.{field} is not described");
@@ -396,7 +395,14 @@ async fn document_is_served_as_html_pages() {
         assert!(errors.contains(&format!("id=\"{}\"", code.as_str().unwrap())), "{code}");
     }
     let guide = page("/docs/become-an-sp").await;
-    assert!(guide.contains("<table>") && guide.contains("http_message_signatures"), "with the program: {guide}");
+    assert!(guide.contains("<table>"), "{guide}");
+    let examples =
+        BTreeSet::from_iter(guide.split("href=\"/docs/examples/").skip(1).flat_map(|rest| rest.split('"').next()));
+    assert_eq!(examples.len(), 7, "{examples:?}");
+    for name in examples {
+        let source = std::fs::read(format!("{}/../../docs/examples/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap();
+        assert_eq!(api.get(&format!("/docs/examples/{name}")).await.is(200).bytes, source);
+    }
     assert!(guide.contains("href=\"/docs/zh/become-an-sp\""), "with a link to the translation: {guide}");
     let chinese = page("/docs/zh/become-an-sp").await;
     assert!(chinese.contains("商户接入指南") && !chinese.contains("href=\"../"), "without relative links: {chinese}");
@@ -523,6 +529,7 @@ fn webhooks_match_their_schemas() {
         event_number: Some(1),
         kind: WebhookKind::Deliver,
         order_id: text("O"),
+        reference: Some(text("R")),
         sp_id: text("S"),
         product_id: text("G"),
         title: text("t"),

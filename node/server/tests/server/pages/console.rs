@@ -308,6 +308,8 @@ async fn search_finds_tickets_request_ids_and_visitors_payments() {
         location: mpss_test_province::guangdong(),
         product: site.node.product(Scope::Roaming).await,
         quantity: 1,
+        amount: None,
+        reference: None,
         account: mpss_domain::AccountSelector::Kind(mpss_domain::AccountKind::StoredValue),
         channel: mpss_domain::Channel::App,
         password_check: None,

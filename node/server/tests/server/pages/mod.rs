@@ -31,6 +31,7 @@ mod compliance;
 mod console;
 mod corporate;
 mod help;
+mod notations;
 mod opening;
 mod orders;
 mod security;
@@ -123,6 +124,7 @@ impl Site {
             application: Application::Lottery,
             scope: Scope::Local,
             price: Money::yuan(1),
+            has_open_amount: false,
             delivery_deadline_ms: 60_000,
         };
         match self

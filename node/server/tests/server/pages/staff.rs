@@ -215,6 +215,49 @@ async fn merchant_refunds_and_exports_own_orders() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn merchant_submits_an_open_amount_and_finds_its_order_by_reference() {
+    // It looks like a phone number, which the API masks for staff.
+    const REFERENCE: &str = "13800138000";
+    let (site, sp) = site().await;
+    let _actors = site.node.actors().await;
+    let mut browser = site.browser();
+    sign_in(&mut browser, "zhu").await;
+    let form = [
+        ("title", "fare"),
+        ("application", "pay_per_use"),
+        ("scope", "local"),
+        ("price", "5.00"),
+        ("open_amount", "true"),
+    ];
+    assert_eq!(browser.submit("/sp/upload", "/sp/products", &form).await.location, "/sp/products");
+    let mut reviewer = site.browser();
+    sign_in(&mut reviewer, "hua").await;
+    reviewer.assert_contains("/review?q=fare", &["Open amount, at most"]).await;
+    let uploaded = |state: &State| {
+        state.products().find(|row| row.terms().sp == sp && row.terms().has_open_amount).map(|row| row.id)
+    };
+    let product = site.node.context.replica.read(uploaded).unwrap();
+    site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
+    site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
+    let purchase = mpss_core::serving::PlaceOrder {
+        amount: Some(Money::fen(123)),
+        reference: Some(Box::new(REFERENCE.parse().unwrap())),
+        ..mpss_test_province::purchase(local(1), product, TEST_PASSWORD)
+    };
+    let placed = Box::pin(site.node.serving.place_order(site.node.request(), purchase)).await.unwrap();
+    let Outcome::Order(id) = placed.outcome else { panic!("{placed:?}") };
+    site.node.until("it is delivered", |state| state.order(id)?.was_delivered().then_some(())).await;
+
+    site.node.evict_all().await;
+    let mut browser = site.browser();
+    sign_in(&mut browser, "zhu").await;
+    let page = format!("/sp/orders/{id}");
+    browser.assert_contains(&format!("/sp/orders?q={REFERENCE}"), &[&page, "¥1.23"]).await;
+    browser.assert_contains(&page, &[REFERENCE]).await;
+    assert!(browser.get("/sp/orders.csv").await.text.contains(&format!(",'{REFERENCE}\n")));
+}
+
+#[tokio::test(start_paused = true)]
 async fn merchant_adds_and_revokes_keys() {
     let (site, _) = site().await;
     let mut browser = site.browser();

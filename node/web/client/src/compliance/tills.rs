@@ -20,15 +20,11 @@ pub struct TerminalRequest {
     /// `device` for a till with its own token, `portal` for the merchant portal's till page, `sign` for a printed QR
     /// code.
     pub kind: Input<TerminalKind>,
-    /// The pay-per-use product that it sells. Its price is the most that one sale takes.
+    /// The pay-per-use product that it sells. With `open_amount`, its price is the most that one sale takes.
     pub product_id: Input<ProductId>,
     /// The product that it sells to subscribers of other provinces, if that is another one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roaming_product_id: Option<Input<ProductId>>,
-    /// Whether a sign takes only the product's price. A till always takes any amount up to the price.
-    #[serde(default)]
-    #[schema(example = false)]
-    pub fixed_price: bool,
 }
 
 /// A till or a printed sign.
@@ -48,8 +44,6 @@ pub struct TerminalResponse {
     pub product_id: ProductId,
     /// The product that it sells to subscribers of other provinces, if that is another one.
     pub roaming_product_id: Option<ProductId>,
-    /// Whether it is a sign that takes only the product's price.
-    pub fixed_price: bool,
     /// Time of the registration.
     pub created_at: Timestamp,
     /// Time at which it was blocked; null while it is in use.
@@ -74,15 +68,16 @@ pub struct TerminalListResponse {
 #[serde(deny_unknown_fields)]
 #[schema(as = SellAtTill)]
 pub struct TillSaleRequest<'a> {
-    /// The till's own name for the sale, which it must not repeat within the retention period of orders (90 days).
+    /// The SP's own number for the order (商户订单号). It must differ from those of the SP's other orders of the
+    /// retention period (90 days), including those of its other tills.
     #[serde(borrow)]
-    #[schema(value_type = String, example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,32}$")]
+    #[schema(value_type = String, example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,64}$")]
     pub reference: Str<'a>,
     /// The code that the customer shows.
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, example = "514401234567890124")]
     pub payment_code: Secret<'a>,
-    /// An amount up to the product's price, in yuan. Default: the price.
+    /// The amount in yuan, up to the price of a product with `open_amount`. Default: the price.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount: Option<Input<Yuan>>,
     /// Another pay-per-use product of the SP. Default: the till's own.

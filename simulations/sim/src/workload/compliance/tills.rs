@@ -53,8 +53,8 @@ impl Site {
             Box::pin(client.call(STAFF, &endpoints::admit_sp(&name, &format!("http://{name}")))).await?.text("sp_id");
         let mut products: Vec<ProductId> = Vec::new();
         for scope in ["local", "roaming"] {
-            let upload: Request =
-                endpoints::upload_product(&ProductRequest::new(&sp, scope, "pay_per_use", scope, "200.00")).cast();
+            let terms = ProductRequest::new(&sp, scope, "pay_per_use", scope, "200.00");
+            let upload: Request = endpoints::upload_product(&ProductRequest { open_amount: true, ..terms }).cast();
             let product = Box::pin(client.call(STAFF, &upload)).await?.text("product_id");
             let steps: [Request; 2] = [endpoints::approve_product(&product), endpoints::publish_product(&product)];
             for request in &steps {
@@ -71,7 +71,7 @@ impl Site {
             roaming_product: Some(products[1]),
         };
         let till = Box::pin(self.register(terms(TerminalKind::Device(digest(&token))))).await?;
-        let sign = Box::pin(self.register(terms(TerminalKind::Sign { has_open_amount: true }))).await?;
+        let sign = Box::pin(self.register(terms(TerminalKind::Sign))).await?;
         Ok(Shop { sp, till, token, sign })
     }
 

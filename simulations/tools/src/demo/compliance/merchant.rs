@@ -37,7 +37,8 @@ impl Merchant {
         let sp = office.admit_sp(NAME, &webhook_url).await?;
         office.send(endpoints::set_payout_account(&sp, BANK, &number_of(&sp))).await?;
         let tea = Box::pin(office.put_on_sale(&product(&sp, "普洱茶", TEA_PRICE))).await?;
-        let in_store = Box::pin(office.put_on_sale(&product(&sp, "门店消费", IN_STORE_PRICE))).await?;
+        let in_store = ProductRequest { open_amount: true, ..product(&sp, "门店消费", IN_STORE_PRICE) };
+        let in_store = Box::pin(office.put_on_sale(&in_store)).await?;
         Ok(Self { sp, tea, in_store })
     }
 
@@ -66,13 +67,7 @@ async fn registration(
     let id = sp.parse().map_err(|_| failed("not an SP's id".to_owned()))?;
     Box::pin(built_in::add_sp_user(&node, id)).await.map_err(|error| failed(error.to_string()))?;
     let [name, kind, product_id] = [name, kind, product].map(str::to_owned);
-    let terminal = TerminalRequest {
-        name,
-        kind: kind.into(),
-        product_id: product_id.into(),
-        roaming_product_id: None,
-        fixed_price: false,
-    };
+    let terminal = TerminalRequest { name, kind: kind.into(), product_id: product_id.into(), roaming_product_id: None };
     Ok(with_token(tills::register_terminal(sp, &terminal).cast(), SP_USER.token))
 }
 

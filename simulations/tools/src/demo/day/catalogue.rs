@@ -20,6 +20,7 @@ struct Offer {
     application: &'static str,
     scope: &'static str,
     price: i128,
+    has_open_amount: bool,
     delivery_deadline_ms: u32,
 }
 
@@ -38,6 +39,7 @@ pub(super) async fn set_up(runner: &mut DayRunner<'_>) -> Result<Option<DemoProd
         application,
         scope,
         price,
+        has_open_amount: false,
         delivery_deadline_ms: USUAL_DEADLINE_MS,
     };
     let offers = [
@@ -51,7 +53,7 @@ pub(super) async fn set_up(runner: &mut DayRunner<'_>) -> Result<Option<DemoProd
         offer("closed-shop", "停业商店", "杂货", "shopping", "local", 500),
         offer("grid", "南方电网", "电费", "bill_payment", "local", 50_000),
         offer("games", "游戏世界", "游戏点卡", "card_sale", "local", 3_000),
-        offer("metro", "广州地铁", "地铁", "pay_per_use", "local", 400),
+        Offer { has_open_amount: true, ..offer("metro", "广州地铁", "地铁", "pay_per_use", "local", 400) },
         offer("theatre", "友谊剧院", "话剧票", "ticketing", "local", 4_500),
         Offer {
             province: ProvinceId::NATIONAL,
@@ -100,6 +102,7 @@ async fn put_on_sale(runner: &mut DayRunner<'_>, offer: &Offer) -> Result<Option
     }
     let mut body =
         ProductRequest::new(admitted.text("sp_id"), offer.title, offer.application, offer.scope, yuan(offer.price));
+    body.open_amount = offer.has_open_amount;
     body.delivery_deadline_ms = Some(offer.delivery_deadline_ms);
     let uploaded = runner.caller.send(&urls, &endpoints::upload_product(&body)).await?;
     took += uploaded.elapsed;

@@ -63,7 +63,8 @@ async fn charge(
 ) -> Result<(), Failure> {
     let actor = DayRunner::actor(rider);
     let started = Instant::now();
-    let request = endpoints::sp_request_charge(&rider.msisdn.to_string(), &product.id, 1);
+    let request =
+        endpoints::sp_request_charge(&mpss_client::SpChargeRequest::new(&rider.msisdn.to_string(), &product.id));
     let before = code(runner, rider, None).await?;
     let (status, charge_text) = send(runner, request).await?;
     if status != 201 || charge_text["status"] != "awaiting_confirmation" {

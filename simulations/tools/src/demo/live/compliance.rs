@@ -13,8 +13,8 @@ use crate::demo::office::Office;
 
 /// The fictitious ID number of the subscriber of Guangdong whom the user can sign in as.
 pub(super) const ID_NUMBER: &str = "44010419920518002X";
-/// The product that the featured merchant sells at its till and its sign.
-const FARE: &str = "珠江轮渡";
+/// The product that the featured merchant sells at its till and its sign. Its amount is open.
+pub(super) const FARE: &str = "珠江轮渡";
 /// The search for patterns, which rejects nothing. The few buyers in the background would look like fake trade.
 const MONITORING: &str = "[risk]\nenabled = true\n[risk.fake_trade]\nenabled = false\n";
 

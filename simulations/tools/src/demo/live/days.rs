@@ -143,8 +143,9 @@ impl<'a> Days<'a> {
         let buyers: Vec<_> = buyers.iter().filter(|buyer| product.is_offered_to(buyer.home)).collect();
         let buyer = buyers[usize::from(who) % buyers.len()];
         let account = if buyer.has_external_accounts { account } else { "virtual" };
-        // The phone bill has low limits.
-        let quantity = if account == "communication" { 1 } else { 2 + u32::from(how_many % 4) };
+        // The phone bill has low limits, and an open amount is for one unit.
+        let is_single = account == "communication" || product.title == super::compliance::FARE;
+        let quantity = if is_single { 1 } else { 2 + u32::from(how_many % 4) };
         Purchase { product, buyer, account, quantity }
     }
 }

@@ -114,5 +114,9 @@ async fn admit(cluster: &DemoCluster, caller: &Client, merchant: Merchant) -> Re
 
 fn request_of(sp: &str, (title, application, scope, price): Offer) -> ProductRequest<'_> {
     let request = ProductRequest::new(sp, title, application, scope, yuan(price));
-    ProductRequest { delivery_deadline_ms: Some(DELIVERY_DEADLINE_MS), ..request }
+    ProductRequest {
+        open_amount: title == super::compliance::FARE,
+        delivery_deadline_ms: Some(DELIVERY_DEADLINE_MS),
+        ..request
+    }
 }

@@ -18,13 +18,15 @@ use mpss_client::compliance::tills::{TillSaleListResponse, TillSaleRequest, Till
 use mpss_core::caller::{Caller, CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::OrderByCode;
-use mpss_domain::base::ids::{IssuedId, SaleReference, TerminalId};
-use mpss_domain::cold::ColdRef;
+use mpss_domain::base::ids::{IssuedId, TerminalId};
+use mpss_domain::cold::{ColdRef, NaturalKey};
 use mpss_domain::command::ReverseSale;
-use mpss_domain::compliance::tills::{SaleRecord, TillSale};
+use mpss_domain::compliance::tills::SaleRecord;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::staff::{Actor, CallerType, Permission, Principal};
-use mpss_domain::{Command, Order, OrderId, OrderStatus, Outcome, ProductId, Refusal, Reply, State as ProvinceState};
+use mpss_domain::{
+    Command, Order, OrderId, OrderReference, OrderStatus, Outcome, ProductId, Refusal, Reply, State as ProvinceState,
+};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_secrets::code_digits::CodeDigits;
@@ -46,16 +48,17 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-fn parse_reference(text: &str) -> Result<SaleReference, Problem> {
+/// Parses a till's reference. It becomes part of a path, so it has only characters that need no encoding.
+fn parse_reference(text: &str) -> Result<OrderReference, Problem> {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
-    let invalid = || Problem::field(ErrorCode::InvalidValue, "reference", "1 to 32 letters, digits, `-` or `_`");
+    let invalid = || Problem::field(ErrorCode::InvalidValue, "reference", "1 to 64 letters, digits, `-` or `_`");
     text.parse().ok().filter(|_| is_plain).ok_or_else(invalid)
 }
 
 /// Returns a sale as it was after log entry `index`. Without an `order`, only its reference was cancelled.
 pub(super) fn sale_response(
     terminal: TerminalId,
-    reference: Option<SaleReference>,
+    reference: Option<OrderReference>,
     order: Option<&Order>,
     index: u64,
 ) -> TillSaleResponse {
@@ -122,7 +125,7 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let input: TillSaleRequest<'_> = call.json()?;
     let reference = parse_reference(input.reference.as_str())?;
     let malformed = || Problem::field(ErrorCode::InvalidValue, "payment_code", "not a valid payment code");
-    let code = CodeDigits::parse(&field::ungrouped(input.payment_code.reveal())).ok_or_else(malformed)?;
+    let code = CodeDigits::parse(input.payment_code.reveal()).ok_or_else(malformed)?;
     let amount = field::optional("amount", &input.amount)?;
     let named: Option<ProductId> = field::optional("product_id", &input.product_id)?;
     let is_visitor = code.home() != api.here();
@@ -140,8 +143,7 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let timeout = api.context.env.clock.sleep(Duration::from_millis(within_ms.saturating_sub(REVERSAL_MS)));
     let caller = as_till(&api, &call, terminal).await?;
 
-    let sale = TillSale { terminal, reference, amount, code: None };
-    let params = OrderByCode { product, code, sale };
+    let params = OrderByCode { product, code, terminal, reference: Box::new(reference), amount };
     let placing = Box::pin(api.serving.place_by_code(CallerRequest::new(caller.clone(), id), params));
     let placing = async {
         tokio::select! {
@@ -178,13 +180,13 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         return answer;
     }
 
-    let command = Command::ReverseSale(Box::new(ReverseSale { terminal, reference, order: None, unless_paid: true }));
+    let command = Command::ReverseSale(Box::new(ReverseSale { terminal, reference, unless_paid: true }));
     // Without the reversal, the sale may still be paid.
     let reply = api.propose(CallerRequest::without_id(caller), command).await.map_err(|_| ErrorCode::OutcomeUnknown)?;
     let order = order_of(&api, &reply).await?;
     let first = placed.or_else(|| api.context.replica.read(|state| state.stored_reply(id)));
     if order.is_some() && first.is_none_or(|first| first.outcome != reply.outcome) {
-        return Err(Refusal::SaleReferenceUsed.into());
+        return Err(Refusal::ReferenceUsed(order.map(|order| order.id)).into());
     }
     let refusal = match order.as_ref().and_then(|order| order.timeline.last()).map(|entry| entry.event) {
         Some(OrderEvent::Declined(refusal)) => refusal,
@@ -211,11 +213,11 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let before: Option<OrderId> = query.get("cursor").map(|text| field::id("cursor", text)).transpose()?;
     // The access check has made a linearizable read.
     let mut rows: Vec<_> = api.context.replica.read(|state| state.sales_at(terminal, before).take(limit + 1).collect());
-    let next_cursor = (rows.len() > limit).then(|| rows[limit - 1].0.to_string());
+    let next_cursor = (rows.len() > limit).then(|| rows[limit - 1].to_string());
     rows.truncate(limit);
-    let names: Vec<ColdRef> = rows.iter().map(|row| row.0.into()).collect();
+    let names: Vec<ColdRef> = rows.iter().map(|id| (*id).into()).collect();
     let read = |state: &ProvinceState| {
-        let found = rows.iter().filter_map(|(id, reference)| Some((state.order(*id)?, *reference)));
+        let found = rows.iter().filter_map(|id| Some((state.order(*id)?, state.reference_of(*id))));
         found.map(|(order, reference)| sale_response(terminal, reference, Some(order), u64::MAX)).collect::<Vec<_>>()
     };
     let sales = api.context.replica.read_with_cold(&names, read).await.map_err(RequestError::from)?;
@@ -230,22 +232,23 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     get, path = "/v1/terminals/{id}/sales/{reference}", tag = "orders", operation_id = "get_till_sale",
     params(
         ("id" = values::TerminalId, Path, description = "The till", example = "Y20260101120000000-44-00001"),
-        ("reference" = String, Path, description = "The till's name for the sale", example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,32}$"),
+        ("reference" = String, Path, description = "The till's name for the sale", example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,64}$"),
     ),
     responses((status = 200, description = "The sale", body = TillSaleResponse)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.query(&[])?;
     let (terminal, reference): (TerminalId, _) = (call.id()?, parse_reference(call.param("reference"))?);
-    let (replica, missing) = (&api.context.replica, || Problem::not_found(Refusal::OrderNotFound));
+    let replica = &api.context.replica;
+    let missing = || Problem::not_found(Refusal::OrderNotFound);
     // The access check has made a linearizable read.
-    let order = match replica.read(|state| state.till_sale(terminal, reference)).ok_or_else(missing)? {
-        SaleRecord::Placed(id) => {
-            let found = replica.read_with_cold(&[id.into()], |state| state.order(id).cloned()).await;
-            Some(found.map_err(RequestError::from)?.ok_or_else(missing)?)
-        }
-        SaleRecord::Cancelled => None,
+    let sp = replica.read(|state| state.terminal(terminal).map(|row| row.terms.sp)).ok_or_else(missing)?;
+    let read = |state: &ProvinceState| match state.till_sale(terminal, reference)? {
+        SaleRecord::Placed(id) => state.order(id).cloned().map(Some),
+        SaleRecord::Cancelled => Some(None),
     };
+    let found = replica.read_with_cold(&[NaturalKey::Reference(sp, reference).into()], read).await;
+    let order = found.map_err(RequestError::from)?.ok_or_else(missing)?;
     Ok(response::found(&sale_response(terminal, Some(reference), order.as_ref(), u64::MAX)))
 }
 
@@ -258,7 +261,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     post, path = "/v1/terminals/{id}/sales/{reference}/reversal", tag = "orders", operation_id = "reverse_till_sale",
     params(
         ("id" = values::TerminalId, Path, description = "The till", example = "Y20260101120000000-44-00001"),
-        ("reference" = String, Path, description = "The till's name for the sale", example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,32}$"),
+        ("reference" = String, Path, description = "The till's name for the sale", example = "20260101-0042", pattern = "^[A-Za-z0-9_-]{1,64}$"),
     ),
     responses((status = 200, description = "The sale is `reversed` or `declined`, or its reference is `cancelled`", body = TillSaleResponse)),
 )]
@@ -267,13 +270,9 @@ async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
     let terminal: TerminalId = call.id()?;
     call.no_body()?;
     let reference = parse_reference(call.param("reference"))?;
-    let order = match api.context.replica.read(|state| state.till_sale(terminal, reference)) {
-        Some(SaleRecord::Placed(order)) => Some(order),
-        _ => None,
-    };
     let id = key.in_namespace(&format!("terminal:{terminal}")).with_content("POST", call.target(), &());
     let request = CallerRequest::new(as_till(&api, &call, terminal).await?, id);
-    let command = Command::ReverseSale(Box::new(ReverseSale { terminal, reference, order, unless_paid: false }));
+    let command = Command::ReverseSale(Box::new(ReverseSale { terminal, reference, unless_paid: false }));
     let reply = api.propose(request, command).await?;
     let body = sale_response(terminal, Some(reference), order_of(&api, &reply).await?.as_ref(), reply.index);
     Ok(response::changed(StatusCode::OK, &body, &reply))

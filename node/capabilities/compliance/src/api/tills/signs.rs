@@ -8,7 +8,7 @@ use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
 use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::compliance::tills::{SignPaymentRequest, SignResponse, TillSaleResponse};
-use mpss_core::home::authorization::AgreedPayment;
+use mpss_core::home::authorization::{AgreedPayment, PaymentSubject};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::base::ids::IssuedId;
@@ -20,7 +20,6 @@ use mpss_http::{Problem, response};
 use mpss_values as values;
 
 use super::sales::{order_of, sale_response};
-use super::terminals::has_fixed_price;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -63,7 +62,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
             sp_name: state.sp(sign.terms.sp)?.name.clone(),
             title: terms.title.clone(),
             price: terms.price.into(),
-            fixed_price: has_fixed_price(&sign),
+            fixed_price: !terms.has_open_amount,
         })
     });
     Ok(response::found(&body.ok_or(Refusal::ProductNotFound)?))
@@ -89,7 +88,7 @@ async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let account = kind.map_or(AccountSelector::Default, AccountSelector::Kind);
     api.admit(call.source(), msisdn.number())?;
     if let Some(seller) = api.remote_province(id.province()) {
-        let agreed = Some(AgreedPayment { account, amount, is_bill: false });
+        let agreed = Some(AgreedPayment { account, amount, subject: PaymentSubject::Purchase });
         let purchase = ForwardedPurchase { msisdn, proof: Some(password.into()), agreed };
         return forward::into_response(Box::pin(api.send_purchase(&call, seller, purchase)).await?);
     }
@@ -98,11 +97,13 @@ async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         msisdn,
         product: find_sign(&api, id).await?.product_for(is_visitor),
         quantity: 1,
+        amount: Some(amount),
+        reference: None,
         account,
         password: Some(call.proof_or(password.into())),
         channel: Channel::Wap,
         location: Location::unclaimed(api.here()),
-        kind: OrderKind::Sign(id, amount),
+        kind: OrderKind::Sign(id),
     };
     let reply = api.serving.place_order(call.request(key, &input), params).await?;
     let order = order_of(&api, &reply).await?.ok_or_else(|| unexpected(&reply))?;

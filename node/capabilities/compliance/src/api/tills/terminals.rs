@@ -29,10 +29,6 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-pub(super) fn has_fixed_price(row: &Terminal) -> bool {
-    row.terms.kind == TerminalKind::Sign { has_open_amount: false }
-}
-
 fn terminal_response(row: &Terminal) -> TerminalResponse {
     TerminalResponse {
         terminal_id: row.id.into(),
@@ -41,7 +37,6 @@ fn terminal_response(row: &Terminal) -> TerminalResponse {
         kind: row.terms.kind.into(),
         product_id: row.terms.product.into(),
         roaming_product_id: row.terms.roaming_product.map(Into::into),
-        fixed_price: has_fixed_price(row),
         created_at: row.id.issued_at().into(),
         blocked_at: row.blocked_at.map(Into::into),
         secret: None,
@@ -68,7 +63,7 @@ async fn register(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
         kind: match field::parse("kind", &input.kind)? {
             values::TerminalKind::Device => TerminalKind::Device(digest(&token)),
             values::TerminalKind::Portal => TerminalKind::Portal,
-            values::TerminalKind::Sign => TerminalKind::Sign { has_open_amount: !input.fixed_price },
+            values::TerminalKind::Sign => TerminalKind::Sign,
         },
         product: field::parse("product_id", &input.product_id)?,
         roaming_product: field::optional("roaming_product_id", &input.roaming_product_id)?,

@@ -31,12 +31,9 @@ async fn own_terminal(request: &PageRequest, kinds: &[TerminalKind]) -> Result<T
     if kinds.contains(&terminal.kind) { Ok(terminal) } else { Err(request.not_found().into()) }
 }
 
-/// Returns the title and the price in yuan of the product `id`.
-fn title_and_price(request: &PageRequest, id: &str) -> Option<(String, mpss_domain::Money)> {
-    request.read_local(Permission::SpRead, |state| {
-        let terms = state.product(id.parse().ok()?)?.terms();
-        Some((terms.title.clone(), terms.price))
-    })
+/// Returns the newest terms of the product `id`.
+fn terms_of(request: &PageRequest, id: &str) -> Option<mpss_domain::products::Terms> {
+    request.read_local(Permission::SpRead, |state| Some(state.product(id.parse().ok()?)?.terms().clone()))
 }
 
 /// Adds a table of `sales`. `link` returns the URL of a sale's details.

@@ -18,17 +18,18 @@ use mpss_client::{RefundSummary, endpoints, yuan};
 use mpss_domain::LogTime;
 use mpss_domain::compliance::tills::TerminalKind;
 use mpss_domain::staff::Permission;
-use mpss_formats::amount::parse_yuan;
+use mpss_formats::amount::{parse_yuan, plain_yuan};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
 use mpss_pages::layout::{self, Layout, ResultBanner};
 use mpss_pages::notice;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{SP_TERMINALS, SP_TILL};
 use mpss_pages::session::random_id;
+use mpss_secrets::code_digits::CodeDigits;
 use mpss_values as values;
 use mpss_values::{RefundStatus, TillSaleStatus, Yuan};
 
-use super::{add_sales, own_terminal, title_and_price};
+use super::{add_sales, own_terminal, terms_of};
 
 /// The query parameter with the reference of the sale that is shown, charged, reversed or refunded.
 const SALE: &str = "sale";
@@ -119,18 +120,25 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 pub(super) async fn charge(request: PageRequest) -> PageResult {
     own_terminal(&request, KINDS).await?;
-    let (reference, amount) = (request.query.get(SALE), request.form.get(AMOUNT));
+    let reference = request.query.get(SALE);
+    // A scanner types into the field that has the focus, which may still be the amount.
+    let scanned = CodeDigits::split_from_end(request.form.get(AMOUNT));
+    let amount = &plain_yuan(scanned.as_ref().map_or(request.form.get(AMOUNT), |(typed, _)| typed));
+    let code = request.form.non_empty("payment_code").or(scanned.as_ref().map(|(_, code)| code.reveal()));
+    // A code that is not ours makes the amount too large, and must stay out of the URL.
+    let kept = parse_yuan(amount).and_then(|fen| u32::try_from(fen).ok());
+    let kept = kept.map(|fen| format!("&{AMOUNT}={}", yuan(fen)));
+    if let (None, Some(kept)) = (code, &kept) {
+        // The cashier has pressed Enter after the amount.
+        return Ok(request.redirect(&(url(&request, "", "", reference) + kept)));
+    }
     // Without an amount, the API would charge the product's price.
-    let call = tills::sell(request.id(), reference, request.form.get("payment_code"), Some(amount));
+    let call = tills::sell(request.id(), reference, code.unwrap_or_default(), Some(amount));
     let call = call.with_key(request.or_error_page(key(&request))?);
     let mut result = url_after(&request, reference);
     // After a server error the result is unknown, so the next page looks the sale up.
     if let Some(problem) = request.api().call(call).await.err().filter(|problem| problem.status < 500) {
-        result = format!("{result}&{FAILED}={}", problem.code);
-        // A code that was scanned into the amount field is too large, and must stay out of the URL.
-        if let Some(kept) = parse_yuan(amount).and_then(|kept| u32::try_from(kept).ok()) {
-            result = format!("{result}&{AMOUNT}={}", yuan(kept));
-        }
+        result = format!("{result}&{FAILED}={}{}", problem.code, kept.unwrap_or_default());
     }
     Ok(request.redirect(&result))
 }
@@ -191,7 +199,7 @@ async fn render(request: &PageRequest, till: &TerminalResponse, problem: Option<
     Ok(page.render(problem))
 }
 
-/// Adds the form for the next sale. A scanner types the code and presses Enter, so the code comes last.
+/// Adds the form for the next sale. A scanner types the code and presses Enter, which must send the form from either field.
 fn add_form(page: &mut PageBuilder<'_>, till: &TerminalResponse) {
     let request = page.request;
     let (next, kept) = (request.query.get(NEXT), request.query.get(AMOUNT));
@@ -202,11 +210,16 @@ fn add_form(page: &mut PageBuilder<'_>, till: &TerminalResponse) {
     let code_label = request.t("付款码（扫码或输入数字）", "Payment code (scan or type)");
     let form = Form::post(url(request, "", next, ""))
         .field(Field::input(AMOUNT, request.t("金额（元）", "Amount (yuan)"), amount).value(kept).required())
-        .field(Field::input("payment_code", code_label, code).required());
+        .field(Field::input("payment_code", code_label, code));
     page.form(form.vertical().button(request.t("收款", "Charge")));
-    if let Some((title, price)) = title_and_price(request, &till.product_id) {
+    if let Some(mpss_domain::products::Terms { title, price, has_open_amount, .. }) =
+        terms_of(request, &till.product_id)
+    {
         let price = layout::yuan(price);
-        page.hint(&request.t(format!("{title}，单笔最高 {price}。"), format!("{title}, at most {price} a sale.")));
+        page.hint(&match has_open_amount {
+            true => request.t(format!("{title}，单笔最高 {price}。"), format!("{title}, at most {price} a sale.")),
+            false => request.t(format!("{title}，每笔固定 {price}。"), format!("{title}, exactly {price} a sale.")),
+        });
     }
     let consequence = request.t(
         "点击“收款”后没有显示结果时使用。该笔收款将作废，已扣的款项退回顾客。",
@@ -337,7 +350,10 @@ fn banner(layout: &Layout, status: Option<TillSaleStatus>, failed: Option<&str>,
 /// Returns the cashier's message for an error code. The code comes from the URL, so it is never shown as text.
 fn reason(layout: &Layout, code: &str) -> String {
     let text = match code {
-        "invalid_value" => layout.t("付款码格式错误，请重新扫码。", "This is not a payment code. Scan it again."),
+        "invalid_value" => layout.t(
+            "付款码格式错误，请核对金额后重新扫码。",
+            "This is not a payment code. Check the amount, and scan it again.",
+        ),
         "invalid_amount" => layout.t("金额格式错误，请重新输入。", "Enter an amount in yuan, such as 12.50."),
         _ => layout.t("请求未被受理，请重新收款。", "The request was not accepted. Charge again."),
     };

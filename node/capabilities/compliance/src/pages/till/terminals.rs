@@ -14,13 +14,10 @@ use mpss_pages::{notice, products};
 use mpss_values as values;
 use mpss_values::{ProductStatus, Scope, TerminalKind};
 
-use super::{add_sales, own_terminal, title_and_price};
-
-/// The form's kind for a sign that takes only its product's price.
-const FIXED_SIGN: &str = "fixed_sign";
+use super::{add_sales, own_terminal, terms_of};
 
 /// Returns the value, the name and the explanation of each kind of terminal.
-fn kinds(lang: Lang) -> [(&'static str, &'static str, &'static str); 4] {
+fn kinds(lang: Lang) -> [(&'static str, &'static str, &'static str); 3] {
     [
         (
             "portal",
@@ -38,21 +35,13 @@ fn kinds(lang: Lang) -> [(&'static str, &'static str, &'static str); 4] {
         (
             "sign",
             lang.t("收款码", "QR sign"),
-            lang.t("打印张贴，顾客扫码后输入金额。", "The customer scans a printed sign and enters the amount."),
-        ),
-        (
-            FIXED_SIGN,
-            lang.t("固定金额收款码", "QR sign with a fixed price"),
-            lang.t(
-                "打印张贴，顾客扫码后按商品价格付款。",
-                "The customer scans a printed sign and pays the product's price.",
-            ),
+            lang.t("打印张贴，顾客扫码付款。", "The customer scans a printed sign and pays."),
         ),
     ]
 }
 
 fn kind(lang: Lang, terminal: &TerminalResponse) -> Cell {
-    let own = if terminal.fixed_price { FIXED_SIGN } else { terminal.kind.name() };
+    let own = terminal.kind.name();
     Cell::maybe(kinds(lang).into_iter().find(|(value, ..)| *value == own).map(|(_, name, _)| name))
 }
 
@@ -64,7 +53,7 @@ fn status(lang: Lang, terminal: &TerminalResponse) -> Cell {
 }
 
 fn product(request: &PageRequest, id: &str) -> Cell {
-    title_and_price(request, id).map_or_else(|| Cell::text(id), |(title, price)| Cell::text(title).caption(yuan(price)))
+    terms_of(request, id).map_or_else(|| Cell::text(id), |terms| Cell::text(terms.title).caption(yuan(terms.price)))
 }
 
 /// Returns the form that blocks a terminal and returns to `back`, if it is in use and the user may block it.
@@ -122,8 +111,8 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
         row.sp == sp && row.application == values::Application::PayPerUse && row.status != ProductStatus::Rejected
     });
     page.hint(lang.t(
-        "终端和收款码须关联一件“便捷支付”类商品，商品价格即单笔收款上限，商品上架后方可收款。",
-        "A till or a sign sells a pay-per-use product, whose price is the most that one sale takes. The product must be on sale before the first payment.",
+        "终端和收款码须关联一件“便捷支付”类商品，商品上架后方可收款。商品开通自定金额后可收取不超过其价格的任意金额，否则按商品价格收款。",
+        "A till or a sign sells a pay-per-use product, which must be on sale. With an open amount, a sale takes any amount up to its price; otherwise it takes the price.",
     ));
     if rows.is_empty() {
         page.links(vec![Cell::text(lang.t("先添加商品", "Add a product first")).link("/sp/upload")]);
@@ -160,13 +149,11 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
 
 pub(super) async fn register(request: PageRequest) -> PageResult {
     let ((user, sp), form) = (request.require_merchant()?, &request.form);
-    let fixed_price = form.get("kind") == FIXED_SIGN;
     let body = TerminalRequest {
         name: form.get("name").to_owned(),
-        kind: if fixed_price { "sign" } else { form.get("kind") }.into(),
+        kind: form.get("kind").into(),
         product_id: form.get("product_id").into(),
         roaming_product_id: form.non_empty("roaming_product_id").map(Into::into),
-        fixed_price,
     };
     let key = request.or_error_page(request.idempotency_key(&user))?;
     let call = tills::register_terminal(&sp.to_string(), &body).with_key(key);

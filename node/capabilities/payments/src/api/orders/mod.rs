@@ -11,7 +11,7 @@ use mpss_api::errors::{of_path, unexpected};
 use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, RefundSummary, ReverseOrderRequest};
 use mpss_core::amount::parse_amount;
-use mpss_core::home::authorization::AgreedPayment;
+use mpss_core::home::authorization::{AgreedPayment, PaymentSubject};
 use mpss_core::request_error::RequestError;
 use mpss_core::serving::{Location, OrderKind, PlaceOrder};
 use mpss_domain::Money;
@@ -30,9 +30,7 @@ use mpss_secrets::password::PaymentPassword;
 use mpss_values as values;
 use mpss_values::{DeliveryResult, Input};
 use serde::{Deserialize, Serialize};
-use utoipa::openapi::schema::{AnyOfBuilder, Schema};
-use utoipa::openapi::{Ref, RefOr};
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
 use self::content::PurchaseContent;
 use self::order_response::OrderSnapshot;
@@ -80,6 +78,8 @@ pub(super) fn validate_order(request: &PlaceOrderRequest<'_>, requested_at: Prov
         msisdn: field::parse("msisdn", &request.msisdn)?,
         product: field::parse("product_id", &request.product_id)?,
         quantity: field::within("quantity", request.quantity, 1..=QUANTITY_MAX)?,
+        amount: None,
+        reference: None,
         account,
         password: payment_password(request)?.map(Into::into),
         channel: field::parse("channel", &request.channel)?,
@@ -103,8 +103,8 @@ fn stated_total(request: &PlaceOrderRequest<'_>) -> Result<Option<Money>, Proble
 
 pub(super) fn to_forward(request: &PlaceOrderRequest<'_>, order: PlaceOrder) -> Result<ForwardedPurchase, Problem> {
     let amount = if let OrderKind::Bill(bill) = order.kind { Some(bill.amount) } else { stated_total(request)? };
-    let is_bill = matches!(order.kind, OrderKind::Bill(_));
-    let agreed = amount.map(|amount| AgreedPayment { account: order.account, amount, is_bill });
+    let subject = if let OrderKind::Bill(_) = order.kind { PaymentSubject::Bill } else { PaymentSubject::Purchase };
+    let agreed = amount.map(|amount| AgreedPayment { account: order.account, amount, subject });
     Ok(ForwardedPurchase { msisdn: order.msisdn, proof: order.password, agreed })
 }
 
@@ -159,30 +159,20 @@ fn bill_of(request: &PlaceOrderRequest<'_>) -> Result<Option<Bill>, Problem> {
     }
 }
 
-/// The response to a purchase.
-#[derive(Serialize)]
+/// The whole order, or only its id and status.
+#[derive(Serialize, ToSchema)]
 #[serde(untagged)]
 pub(crate) enum PlacedOrder {
+    #[schema(value_type = OrderResponse)]
     Whole(Box<OrderResponse>),
     Short(AcceptedRequest),
 }
 
-// A derived schema would be `oneOf`, but a whole order also matches the short form.
-impl PartialSchema for PlacedOrder {
-    fn schema() -> RefOr<Schema> {
-        let forms = AnyOfBuilder::new().description(Some("The whole order, or only its id and status."));
-        forms.item(Ref::from_schema_name("Order")).item(Ref::from_schema_name("AcceptedRequest")).into()
-    }
-}
-
-impl ToSchema for PlacedOrder {}
-
 /// Place an order (购买).
 ///
 /// The buyer's home province debits the account. The response may be sent before the payment or the delivery is final:
-/// 201 means that the order exists, and only its `status` says whether it is paid. A channel gets an `AcceptedRequest`,
-/// which has only the order's id and status and is cheaper for both sides. Other callers get the whole `Order`. The
-/// header `Prefer` selects either.
+/// 201 means that the order exists, and only its `status` says whether it is paid. A channel gets only the order's id
+/// and status, which is cheaper for both sides. Other callers get the whole order. The header `Prefer` selects either.
 #[utoipa::path(
     post, path = "/v1/orders", tag = "orders", operation_id = "place_order",
     params(

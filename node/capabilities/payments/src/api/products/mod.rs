@@ -56,6 +56,7 @@ pub(super) fn validate_terms(request: &ProductRequest<'_>) -> Result<Terms, Prob
         application,
         scope: field::parse("scope", &request.scope)?,
         price: field::parse("price", &request.price)?,
+        has_open_amount: request.open_amount,
         delivery_deadline_ms: deadline.unwrap_or(application.default_delivery_deadline_ms()),
     })
 }
@@ -95,6 +96,7 @@ fn upload_response(id: ProductId, product_code: String, terms: &Terms, by: &str,
         application: terms.application.into(),
         scope: terms.scope.into(),
         price: terms.price.into(),
+        open_amount: terms.has_open_amount,
         delivery_deadline_ms: terms.delivery_deadline_ms,
         status: ProductStatus::InReview.into(),
         rejected_because: None,

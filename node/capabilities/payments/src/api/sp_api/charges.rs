@@ -8,14 +8,13 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::{of_path, unexpected};
-use mpss_client::SpChargeRequest;
+use mpss_client::{SpChargeRequest, SpChargeReservationRequest};
 use mpss_core::serving::ChargeRequest;
+use mpss_domain::command::ReservedPart;
 use mpss_domain::{AccountSelector, Channel, Outcome, SpId};
 use mpss_http::validation::field::{self, QUANTITY_MAX};
-use mpss_http::{Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
 use super::order_response::SpOrderResponse;
 use super::own_key;
@@ -26,12 +25,22 @@ pub(crate) fn routes() -> Vec<Route> {
     vec![route!(create, Credential::Sp).confirmed_in_log(), route!(charge, Credential::Sp)]
 }
 
+fn quantity_with_amount() -> Problem {
+    Problem::field(ErrorCode::InvalidValue, "quantity", "must be 1 or absent with `amount`")
+}
+
 pub(super) fn validate(input: &SpChargeRequest, sp: SpId) -> Result<ChargeRequest, Problem> {
+    let quantity = field::within("quantity", input.quantity.unwrap_or(1), 1..=QUANTITY_MAX)?;
+    if input.amount.is_some() && quantity != 1 {
+        return Err(quantity_with_amount());
+    }
     Ok(ChargeRequest {
         sp,
         product: field::parse("product_id", &input.product_id)?,
         msisdn: field::parse("msisdn", &input.msisdn)?,
-        quantity: field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?,
+        quantity,
+        amount: field::optional("amount", &input.amount)?,
+        reference: field::optional("reference", &input.reference)?.map(Box::new),
         account: AccountSelector::Default,
         channel: Channel::Web,
         reserve: input.reserve,
@@ -40,8 +49,9 @@ pub(super) fn validate(input: &SpChargeRequest, sp: SpId) -> Result<ChargeReques
 
 /// Request a payment from a subscriber (二次确认).
 ///
-/// The subscriber receives an SMS to confirm the purchase of one of the SP's products. The order starts as
-/// `awaiting_confirmation`. Get the result from the order with `Prefer: wait=N`, or from the event feed. Signed.
+/// The subscriber receives an SMS with the product and the amount, and confirms by replying. The order starts as
+/// `awaiting_confirmation`. Get the result from the order with `Prefer: wait=N`, or from the event feed.
+/// A `reference` that another order has gets `reference_used`, with that order in `order_id`. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/charges", tag = "sp", operation_id = "sp_request_charge",
     request_body = SpChargeRequest,
@@ -53,38 +63,34 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let input: SpChargeRequest = call.json()?;
     let charge = validate(&input, sp)?;
     api.admit(call.source(), charge.msisdn.number())?;
+    let ChargeRequest { quantity, amount, .. } = charge;
     let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = sp_order_of(&api, &reply, id).await?;
-    Ok(response::created(&found.as_requested(reply.index, input.quantity), &reply, &format!("/v1/sp/orders/{id}")))
-}
-
-/// A request to capture all or part of a held payment.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = SpChargeReservation)]
-pub(crate) struct ChargeReservationRequest {
-    /// Quantity to charge; the rest of the hold is released.
-    #[schema(minimum = 1, maximum = 1000, example = 1)]
-    quantity: u32,
+    Ok(response::created(&found.as_requested(reply.index, quantity, amount), &reply, &format!("/v1/sp/orders/{id}")))
 }
 
 /// Capture a held payment.
 ///
-/// Charges all or part of the amount reserved for one of the SP's orders. Signed.
+/// Charges all or part of the amount reserved for one of the SP's orders, once, and releases the rest. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
     params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
-    request_body = ChargeReservationRequest,
+    request_body = SpChargeReservationRequest,
     responses((status = 200, description = "Charged, or in progress", body = SpOrderResponse)),
 )]
 pub(crate) async fn charge(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.sp()?;
     let key = own_key(sp, &call)?;
-    let input: ChargeReservationRequest = call.json()?;
-    let quantity = field::within("quantity", input.quantity, 1..=QUANTITY_MAX)?;
+    let input: SpChargeReservationRequest = call.json()?;
+    let part = match (field::optional("amount", &input.amount)?, input.quantity) {
+        (None, None) => ReservedPart::All,
+        (Some(amount), None | Some(1)) => ReservedPart::Amount(amount),
+        (None, Some(units)) => ReservedPart::Units(field::within("quantity", units, 1..=QUANTITY_MAX)?),
+        (Some(_), Some(_)) => return Err(quantity_with_amount()),
+    };
     let id = own_order(&api, sp, &call).await?;
-    let reply = api.serving.charge_reservation(call.request(key, &input), id, quantity).await.map_err(of_path)?;
+    let reply = api.serving.charge_reservation(call.request(key, &input), id, part).await.map_err(of_path)?;
     let found = sp_order_of(&api, &reply, id).await?;
     Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), &reply))
 }

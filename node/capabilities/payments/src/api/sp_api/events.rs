@@ -71,6 +71,9 @@ pub(crate) struct SpEventInfo {
     /// The order or bet. Present in every kind except `payout_returned` and those of work orders and the SP itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     order_id: Option<values::OrderId>,
+    /// For events of orders and disputes: the SP's own number for the order (商户订单号), if it gave one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reference: Option<values::OrderReference>,
     /// With `payout_returned`: the settlement.
     #[serde(skip_serializing_if = "Option::is_none")]
     settlement_id: Option<values::SettlementId>,
@@ -106,7 +109,7 @@ pub(crate) struct SpEventInfo {
 
 impl SpEventInfo {
     fn of(record: &JournalRecord) -> Option<Self> {
-        let JournalBody::SpEventPublished { number, event, .. } = record.body else { return None };
+        let JournalBody::SpEventPublished { number, event, ref reference, .. } = record.body else { return None };
         let (order, award) = match event {
             SpEvent::Order { order, .. } | SpEvent::Dispute { order, .. } => (Some(order), None),
             SpEvent::Award { order, award, .. } => (Some(order), Some(award)),
@@ -117,6 +120,7 @@ impl SpEventInfo {
             at: record.at.into(),
             kind: kind_of(&event)?,
             order_id: order.map(Into::into),
+            reference: reference.as_deref().map(|reference| (*reference).into()),
             settlement_id: None,
             reason: None,
             was_delivered: None,

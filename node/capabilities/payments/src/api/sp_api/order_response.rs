@@ -6,7 +6,7 @@ use mpss_core::request_error::RequestError;
 use mpss_domain::base::encrypted::EncryptedRecipient;
 use mpss_domain::fulfilment::shipping::Recipient;
 use mpss_domain::products::Terms;
-use mpss_domain::{LogTime, Order, OrderId, State};
+use mpss_domain::{LogTime, Money, Order, OrderId, State};
 use mpss_values as values;
 use mpss_values::{BillNumber, DrawId, MaskedNumber, OrderStatus, Timestamp, Yuan};
 use serde::Serialize;
@@ -17,6 +17,7 @@ use utoipa::ToSchema;
 pub(crate) struct SpOrderSnapshot {
     order: Order,
     terms: Option<Terms>,
+    reference: Option<values::OrderReference>,
     bill_number: Option<BillNumber>,
     draw_id: Option<DrawId>,
     recipient: Option<EncryptedRecipient>,
@@ -28,6 +29,7 @@ impl SpOrderSnapshot {
         Some(Self {
             order: order.clone(),
             terms: state.terms_of(order).cloned(),
+            reference: state.reference_of(id).map(Into::into),
             bill_number: state.bill_of(id).map(|bill| bill.number.into()),
             draw_id: state.draw_of(id).map(|draw| draw.id.into()),
             recipient: state.shipment_of(id).and_then(|row| row.to.clone()),
@@ -44,10 +46,10 @@ impl SpOrderSnapshot {
         self.body(index, index)
     }
 
-    /// Returns the order as requested at log entry `index`, with the original `quantity` even if less was captured
-    /// later.
-    pub(super) fn as_requested(&self, index: u64, quantity: u32) -> SpOrderResponse {
-        let request = self.terms.as_ref().and_then(|terms| terms.price.checked_mul(quantity));
+    /// Returns the order as requested at log entry `index`, with the original `quantity` and open `amount` even if
+    /// less was captured later.
+    pub(super) fn as_requested(&self, index: u64, quantity: u32, amount: Option<Money>) -> SpOrderResponse {
+        let request = amount.or_else(|| self.terms.as_ref()?.price.checked_mul(quantity));
         SpOrderResponse { quantity, amount: Yuan(request.unwrap_or(self.order.amount)), ..self.as_of(index) }
     }
 
@@ -61,6 +63,7 @@ impl SpOrderSnapshot {
         let (order, then) = (&self.order, self.order.as_of(as_of));
         SpOrderResponse {
             order_id: order.id.into(),
+            reference: self.reference.clone(),
             status: then.status.into(),
             product_id: order.product.id.into(),
             title: self.terms.as_ref().map_or_else(String::new, |terms| terms.title.clone()),
@@ -84,6 +87,9 @@ impl SpOrderSnapshot {
 pub(crate) struct SpOrderResponse {
     /// The order's id.
     order_id: values::OrderId,
+    /// The SP's own number for the order (商户订单号), if it gave one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reference: Option<values::OrderReference>,
     /// Status of an order.
     status: OrderStatus,
     /// The product bought.
@@ -93,7 +99,7 @@ pub(crate) struct SpOrderResponse {
     /// Quantity.
     #[schema(example = 1)]
     quantity: u32,
-    /// Total price in yuan.
+    /// The amount in yuan. After a partial charge of a reservation, the part that was charged.
     amount: Yuan,
     /// Total refunded so far, in yuan.
     refunded: Yuan,

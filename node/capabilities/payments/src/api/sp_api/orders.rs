@@ -8,11 +8,13 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
 use mpss_api::errors::{of_path, unexpected};
 use mpss_client::{RefundOrderRequest, RefundSummary, SpReversalRequest};
+use mpss_core::request_error::RequestError;
+use mpss_domain::cold::NaturalKey;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::{Command, OrderId, Outcome, Refusal, Reply, command};
 use mpss_http::prefer::preference_applied;
 use mpss_http::validation::{field, text};
-use mpss_http::{Problem, response};
+use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
 use mpss_values::DeliveryResult;
 use serde::Serialize;
@@ -25,6 +27,7 @@ use crate::api::sp_api::own_order;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![
+        route!(find, Credential::Sp),
         route!(show, Credential::Sp),
         route!(reverse, Credential::Sp),
         route!(refund, Credential::Sp),
@@ -57,9 +60,39 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
     let sp = call.sp()?;
     call.query(&[])?;
     let id = own_order(&api, sp, &call).await?;
-    let (wait, _slots) = call.begin_wait(&api).unzip();
+    respond_with_order(&api, &call, id).await
+}
+
+/// Find an order of the SP by its reference (商户订单号).
+///
+/// Finds the order for the retention period of orders, by default 90 days. After a charge without a response, 404 does
+/// not rule out that the request is still on its way: repeat the charge instead. `Prefer: wait=N` waits for a final
+/// status of an order that exists. Signed.
+#[utoipa::path(
+    get, path = "/v1/sp/orders", tag = "sp", operation_id = "sp_find_order",
+    params(
+        ("reference" = values::OrderReference, Query, description = "The SP's own number for the order", example = "SO-20260101-0042"),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
+    ),
+    responses((status = 200, description = "The order", body = SpOrderResponse)),
+)]
+pub(crate) async fn find(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
+    let sp = call.sp()?;
+    let query = call.query(&["reference"])?;
+    let missing = || Problem::field(ErrorCode::MissingField, "reference", "this parameter is required");
+    let reference = field::id("reference", query.get("reference").ok_or_else(missing)?)?;
+    let read = |state: &mpss_domain::State| state.order_by_reference(sp, reference).map(|order| order.id);
+    // The signature check has already made a linearizable read.
+    let found = api.context.replica.read_with_cold(&[NaturalKey::Reference(sp, reference).into()], read).await;
+    let id = found.map_err(RequestError::from)?.ok_or_else(|| Problem::not_found(Refusal::OrderNotFound))?;
+    respond_with_order(&api, &call, id).await
+}
+
+/// Returns the response to a query for one of the caller's own orders.
+async fn respond_with_order(api: &ApiState, call: &ApiRequest, id: OrderId) -> HandlerResult {
+    let (wait, _slots) = call.begin_wait(api).unzip();
     let read = move |state: &mpss_domain::State| SpOrderSnapshot::find(state, id);
-    let found = now_or_final(&api, id, wait.unwrap_or_default(), read, SpOrderSnapshot::is_final).await?;
+    let found = now_or_final(api, id, wait.unwrap_or_default(), read, SpOrderSnapshot::is_final).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())?;
     let mut response = response::found(&found.now(&api.context, index)?);
     if let Some(wait) = wait {

@@ -40,6 +40,10 @@ pub(crate) struct SpUploadRequest<'a> {
     scope: Input<Scope>,
     /// The unit price, in yuan.
     price: Input<Yuan>,
+    /// Whether an order may have any amount up to the price (自定金额). Only for `pay_per_use`; default false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schema(example = false)]
+    open_amount: bool,
     /// The time that the SP has to report the delivery result, in ms. The default depends on the application.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 86_400_000, example = 60_000)]
@@ -64,6 +68,7 @@ pub(crate) async fn upload(State(api): State<ApiState>, call: ApiRequest) -> Han
         application: input.application.as_str().into(),
         scope: input.scope.as_str().into(),
         price: input.price.as_str().into(),
+        open_amount: input.open_amount,
         delivery_deadline_ms: input.delivery_deadline_ms,
     };
     products::record(&api, call.request(key, &input), &own).await

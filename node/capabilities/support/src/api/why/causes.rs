@@ -62,6 +62,9 @@ refusal_causes! {
     "wrong_platform_for_scope" TRY_AGAIN "商品的销售范围与受理平台不符" "the product's scope did not match the platform that sold it";
     "amount_out_of_range" CORRECT_ORDER "数量或金额超出了允许的范围" "the quantity or the amount {was} outside the allowed range";
     "price_changed" CORRECT_ORDER "商品价格在下单前有变动" "the price changed before the order was placed";
+    "reference_used" TRY_AGAIN "商户重复使用了商户订单号" "the merchant had used the same reference for another order";
+    "amount_not_open" CORRECT_ORDER "金额[ {amount} 元]与商品价格不符"
+        "the amount[ of {amount} yuan] {was} not the product's price";
     "recipient_needed" CORRECT_ORDER "该商品需要寄送，但没有填写收货信息" "the product is shipped, but the order named no recipient";
     "product_not_shippable" CORRECT_ORDER "该商品无需寄送，却填写了收货信息" "the order named a recipient for a product that is not shipped";
     "bill_needed" CORRECT_ORDER "该商品须按账单缴费，但没有填写账单号" "the product pays a bill, but the order named none";
@@ -117,7 +120,6 @@ refusal_causes! {
     "barcode_licence_missing" NO_TILLS "本平台未开通实体商户条码收款" "payment at tills and signs {was} turned off for lack of a barcode licence";
     "terminal_blocked" NO_TERMINAL "收款终端或收款码已停用" "the till or sign {was} blocked";
     "sale_reversed" NEW_CODE "收款请求送达前已被终端冲正" "the till had reversed the sale before it arrived";
-    "sale_reference_used" NEW_CODE "终端重复使用了收款流水号" "the till had used the same reference for another sale";
     "amount_above_price" CORRECT_ORDER "金额[ {amount} 元]超过了该商品的单笔收款上限"
         "the amount[ of {amount} yuan] {was} above the most that one sale of the product can take";
     "sign_limit_exceeded" CODE_WITH_PASSWORD "再付本笔[ {amount} 元]将超过当日扫收款码付款的限额"

@@ -55,7 +55,7 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
     // SPs and their products.
     "sp_not_found wrong_product_status wrong_sp_status product_changed not_from_vault batch_size batch_mismatch
      not_a_lottery draw_in_past draw_unknown draw_cancelled sp_key_unusable sp_key_period sp_key_exists
-     sp_keys_full sp_key_not_found sp_key_revoked product_reference_used price_above_grade
+     sp_keys_full sp_key_not_found sp_key_revoked product_reference_used price_above_grade open_amount_invalid
      publications_invalid published_by_platform port_file_invalid province_not_cleared
      import_invalid import_running import_not_running import_not_approved
      documents_incomplete document_expired settlement_account_missing

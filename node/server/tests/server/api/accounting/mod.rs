@@ -16,6 +16,7 @@ mod ledger;
 mod report_costs;
 mod service_levels;
 mod settlements;
+mod sp_references;
 mod staff;
 mod statistics;
 mod terms;

@@ -49,6 +49,7 @@ async fn till_guide_gives_the_documented_results() {
     add_sp_user(&api.node.context, sp).await.unwrap();
     let terms = json!({
         "sp_id": sp.to_string(), "title": "门店收款", "application": "pay_per_use", "scope": "local", "price": "500.00",
+        "open_amount": true,
     });
     let uploaded = api.post("/v1/products", "upload", terms).await.is(201).json();
     let product = uploaded["product_id"].as_str().unwrap().to_owned();

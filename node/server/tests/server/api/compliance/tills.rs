@@ -1,7 +1,6 @@
 //! Tills, printed signs and password-free codes, through the public API.
 
 use mpss_core::staff::built_in::add_sp_user;
-use mpss_domain::products::Application;
 use mpss_secrets::code_digits::CodeDigits;
 use mpss_test_province::{sichuan, visitor};
 
@@ -18,7 +17,7 @@ pub(in crate::api) struct Till {
 impl Till {
     /// Registers a terminal of a new SP, and makes the built-in SP user a user of that SP.
     pub(in crate::api) async fn register(api: &TestApi, kind: &str, scope: Scope) -> Self {
-        let product = api.node.product_for(Application::PayPerUse, scope).await;
+        let product = api.node.open_amount_product(scope).await;
         let sp = api.node.context.replica.read(|state| state.product(product).unwrap().terms().sp);
         add_sp_user(&api.node.context, sp).await.unwrap();
         let (path, key) = (format!("/v1/sps/{sp}/terminals"), sp.to_string());
@@ -95,6 +94,26 @@ async fn till_sells_and_reverses_by_its_reference_even_before_the_sale_arrives()
     assert_eq!(available(&api, &account), "10.00");
     let bytes = disk_contents(api).await;
     assert!(!bytes.windows(till.token.len()).any(|window| window == till.token.as_bytes()), "the token is on disk");
+}
+
+#[tokio::test(start_paused = true)]
+async fn evicted_sale_is_found_and_reversed_only_by_its_own_till() {
+    let api = TestApi::open().await;
+    let account = api.account(1, 10).await;
+    let till = Till::register(&api, "device", Scope::Local).await;
+    let neighbour = till.neighbour(&api, "back").await;
+    let sale = till.sell(&api, &till.token, "r1", &new_code(&api, &account, "first").await).await.is(201).json();
+    api.node.evict_all().await;
+    assert_eq!(till.get(&api, &till.token, "/sales/r1").await.is(200).json(), sale);
+    neighbour.get(&api, &neighbour.token, "/sales/r1").await.problem(404, "order_not_found");
+    let refused = neighbour.sell(&api, &neighbour.token, "r1", &new_code(&api, &account, "second").await).await;
+    refused.problem(422, "reference_used");
+    assert_eq!(refused.json()["order_id"], Value::Null);
+    assert_eq!(neighbour.reverse(&api, &neighbour.token, "r1").await.is(200).json()["status"], "cancelled");
+    assert_eq!(available(&api, &account), "9.40");
+    api.node.evict_all().await;
+    assert_eq!(till.reverse(&api, &till.token, "r1").await.is(200).json()["status"], "reversed");
+    assert_eq!(available(&api, &account), "10.00");
 }
 
 #[tokio::test(start_paused = true)]

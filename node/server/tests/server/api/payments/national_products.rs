@@ -16,6 +16,7 @@ fn on_sale(serial: u16, title: &str) -> Publication {
         application: Application::Ticketing,
         scope: Scope::National,
         price: Money::yuan(9),
+        has_open_amount: false,
         delivery_deadline_ms: 60_000,
     };
     Publication::Product(NationalProduct {

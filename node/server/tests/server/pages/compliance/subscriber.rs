@@ -1,7 +1,6 @@
 //! The subscriber's pages for real names, tills, step-up authentication, automatic limits and disclosures.
 
 use mpss_core::home::ConfirmBinding;
-use mpss_core::serving::OrderByCode;
 use mpss_domain::compliance::disclosures::AgreementText;
 use mpss_domain::compliance::tills::{TerminalKind, TerminalTerms};
 use mpss_domain::policy::ApplyPolicy;
@@ -116,7 +115,7 @@ async fn password_free_code_survives_reloads_is_renewed_and_leads_to_its_order()
     assert_ne!(second, first);
 
     let code = CodeDigits::parse(&second).unwrap();
-    let sale = OrderByCode { product, code, sale: site.node.till_sale(product).await };
+    let sale = site.node.till_sale(product, code).await;
     let outcome = Box::pin(site.node.serving.place_by_code(site.node.request(), sale)).await.unwrap().outcome;
     let Outcome::Order(order) = outcome else { panic!("{outcome:?}") };
     assert_eq!(browser.get(&url).await.location, format!("/orders/{order}"));
@@ -145,9 +144,9 @@ async fn password_free_codes_are_turned_on_only_with_the_password() {
 async fn sign_is_paid_by_a_guest_and_after_a_sign_in_that_returns_to_it() {
     let site = site_with("tills.sign_daily=1.00").await;
     site.node.open(local(1), Money::yuan(50)).await;
-    let product = site.node.product_for(Application::PayPerUse, Scope::Local).await;
+    let product = site.node.open_amount_product(Scope::Local).await;
     let sp = site.node.context.replica.read(|state| state.product(product).unwrap().terms().sp);
-    let kind = TerminalKind::Sign { has_open_amount: true };
+    let kind = TerminalKind::Sign;
     let terms = TerminalTerms { sp, name: "east gate".to_owned(), kind, product, roaming_product: None };
     let outcome = site.node.propose(Command::RegisterTerminal(Box::new(terms))).await.outcome;
     let Outcome::Terminal(sign) = outcome else { panic!("{outcome:?}") };
@@ -178,9 +177,9 @@ async fn sign_is_paid_by_a_guest_and_after_a_sign_in_that_returns_to_it() {
 async fn form_that_is_shown_again_after_a_lost_answer_pays_once() {
     let site = site_with("tills.sign_daily=100.00").await;
     site.node.open(local(2), Money::ZERO).await;
-    let product = site.node.product_for(Application::PayPerUse, Scope::Local).await;
+    let product = site.node.open_amount_product(Scope::Local).await;
     let sp = site.node.context.replica.read(|state| state.product(product).unwrap().terms().sp);
-    let kind = TerminalKind::Sign { has_open_amount: true };
+    let kind = TerminalKind::Sign;
     let terms = TerminalTerms { sp, name: "east gate".to_owned(), kind, product, roaming_product: None };
     let outcome = site.node.propose(Command::RegisterTerminal(Box::new(terms))).await.outcome;
     let Outcome::Terminal(sign) = outcome else { panic!("{outcome:?}") };

@@ -24,7 +24,12 @@ impl Shop {
 
     /// Makes the built-in merchant user a user of a new merchant, and returns that merchant's product.
     async fn new_merchant(site: &Site) -> String {
-        let product = site.node.product_for(Application::PayPerUse, Scope::Local).await;
+        let product = site.node.open_amount_product(Scope::Local).await;
+        Self::adopt(site, product).await
+    }
+
+    /// Makes the built-in merchant user a user of the merchant that sells `product`.
+    async fn adopt(site: &Site, product: mpss_domain::ProductId) -> String {
         let sp = site.node.context.replica.read(|state| state.product(product).unwrap().terms().sp);
         add_sp_user(&site.node.context, sp).await.unwrap();
         product.to_string()
@@ -103,6 +108,34 @@ async fn sale_is_refused_corrected_paid_and_refunded_at_the_till() {
     assert_eq!(shop.balance(), "9.50");
     cashier.language = "zh";
     cashier.assert_contains(&done, &["退款已提交", "已部分退款"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn code_pays_from_either_field_and_after_a_scanner_prefix() {
+    let shop = Box::pin(Shop::open("")).await;
+    let mut cashier = shop.site.staff_user("zhu").await;
+    let till = format!("/sp/till/{}", shop.register(&mut cashier, "portal").await);
+    let mut page = cashier.get(&till).await.location;
+    for (amount, code, balance) in
+        [("0.50", "]C0CODE", "9.50"), ("0.50CODE", "", "9.00"), ("1]Q1CODE", "", "8.00"), ("0.5CODE", "CODE", "7.50")]
+    {
+        let digits = shop.code(&format!("code-{}", balance.replace('.', ""))).await;
+        page = charge(&mut cashier, &page, &amount.replace("CODE", &digits), &code.replace("CODE", &digits)).await;
+        cashier.assert_contains(&page, &["data-status=\"paid\""]).await;
+        assert_eq!(shop.balance(), balance, "{amount} {code}");
+    }
+
+    // Enter after the amount moves on to the code, and the sale keeps its reference.
+    let asked = charge(&mut cashier, &page, "0.5", "").await;
+    assert_eq!(next_sale(&asked, ""), next_sale(&page, ""));
+    let shown =
+        cashier.assert_contains(&asked, &["value=\"0.50\"", "inputmode=numeric autocomplete=off autofocus"]).await;
+    assert!(!shown.contains("Not paid"), "{shown}");
+
+    let other_wallet = "281234567890123456";
+    let refused = charge(&mut cashier, &asked, &format!("0.50{other_wallet}"), "").await;
+    assert!(!cashier.assert_contains(&refused, &["not a payment code"]).await.contains(other_wallet));
+    assert_eq!(shop.balance(), "7.50");
 }
 
 #[tokio::test(start_paused = true)]
@@ -196,10 +229,12 @@ async fn token_of_a_device_is_shown_once_and_ends_with_its_block() {
 async fn sign_is_printed_only_with_the_portals_address_and_until_it_is_blocked() {
     for public_url in ["https://pay.test/", ""] {
         let shop = Box::pin(Shop::open(public_url)).await;
+        let fixed = shop.site.node.product_for(Application::PayPerUse, Scope::Local).await;
+        let shop = Shop { product: Shop::adopt(&shop.site, fixed).await, ..shop };
         let mut merchant = shop.site.staff_user("zhu").await;
-        let id = shop.register(&mut merchant, "fixed_sign").await;
+        let id = shop.register(&mut merchant, "sign").await;
         let sign = format!("/sp/terminals/{id}/sign");
-        merchant.assert_contains(&format!("/sp/terminals/{id}"), &[&sign, "with a fixed price"]).await;
+        merchant.assert_contains(&format!("/sp/terminals/{id}"), &[&sign, "QR sign"]).await;
         let shown = merchant.assert_contains(&sign, &[]).await;
         let url = format!("https://pay.test/pay/{id}");
         for part in [url.as_str(), "Scan to pay ¥1.00", "<div class=\"code\"><svg", "fruit stall"] {

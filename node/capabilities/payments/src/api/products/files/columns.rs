@@ -14,10 +14,11 @@ pub(super) enum Column {
     Scope,
     Price,
     DeliveryDeadlineMs,
+    OpenAmount,
 }
 
 impl Column {
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::Reference,
         Self::SpId,
         Self::Title,
@@ -25,6 +26,7 @@ impl Column {
         Self::Scope,
         Self::Price,
         Self::DeliveryDeadlineMs,
+        Self::OpenAmount,
     ];
 
     pub(super) const fn name(self) -> &'static str {
@@ -36,6 +38,7 @@ impl Column {
             Self::Scope => "scope",
             Self::Price => "price",
             Self::DeliveryDeadlineMs => "delivery_deadline_ms",
+            Self::OpenAmount => "open_amount",
         }
     }
 }
@@ -44,7 +47,7 @@ impl Column {
 #[derive(Debug)]
 pub(super) struct Header {
     /// Index of each column, in the order of [`Column::ALL`].
-    positions: [Option<usize>; 7],
+    positions: [Option<usize>; 8],
 }
 
 impl Header {
@@ -54,7 +57,7 @@ impl Header {
     /// Returns a problem that names the missing, duplicate or unknown column.
     pub(super) fn read(names: &StringRecord, sp_is_given: bool) -> Result<Self, Problem> {
         let is_required = |column: usize| match Column::ALL[column] {
-            Column::DeliveryDeadlineMs => false,
+            Column::DeliveryDeadlineMs | Column::OpenAmount => false,
             Column::SpId => !sp_is_given,
             _ => true,
         };

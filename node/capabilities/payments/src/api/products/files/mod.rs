@@ -20,6 +20,7 @@ use mpss_core::caller::{Caller, CallerRequest};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{UploadProduct, UploadTarget};
 use mpss_domain::{Command, Outcome, ProductReference, Refusal, SpId};
+use mpss_formats::amount::plain_yuan;
 use mpss_http::validation::csv_file::CsvFile;
 use mpss_http::validation::field;
 use mpss_http::validation::request_id::RequestKey;
@@ -88,8 +89,8 @@ struct Line {
 
 /// Upload a batch file of products.
 ///
-/// The file is CSV whose header names the columns `reference`, `sp_id`, `title`, `application`, `scope`, `price` and
-/// `delivery_deadline_ms` in any order. Each line has its own result. Uploading the same file again is safe. The
+/// The file is CSV whose header names the columns `reference`, `sp_id`, `title`, `application`, `scope`, `price`,
+/// `delivery_deadline_ms` and `open_amount` in any order. Each line has its own result. Uploading the same file again is safe. The
 /// response is streamed as one JSON object per line, and the last one has the totals.
 #[utoipa::path(
     post, path = "/v1/product-files", tag = "catalogue", operation_id = "send_product_file",
@@ -192,12 +193,15 @@ fn parse_line(number: u64, header: &Header, row: Result<StringRecord, Problem>, 
                 || Problem::field(ErrorCode::WrongType, "delivery_deadline_ms", "an integer number of milliseconds");
             ms.parse::<u32>().map_err(|_| invalid())
         });
+        // Spreadsheets write booleans in capitals.
+        let open_amount = header.field(&row, Column::OpenAmount).unwrap_or("false").to_ascii_lowercase();
         let input = ProductRequest {
             sp_id: sp.map_or_else(|| required(Column::SpId), Ok)?.into(),
             title: required(Column::Title)?.into(),
             application: required(Column::Application)?.into(),
             scope: required(Column::Scope)?.into(),
-            price: required(Column::Price)?.into(),
+            price: plain_yuan(required(Column::Price)?).into(),
+            open_amount: field::choice("open_amount", &open_amount, &[("true", true), ("false", false)])?,
             delivery_deadline_ms: deadline.transpose()?,
         };
         let terms = validate_terms(&input)?;

@@ -271,9 +271,8 @@ impl Writer<'_> {
                 values = self.with_refusal(refusal, self.order.map(|order| order.amount));
                 ((Home, Serving), ("付款未成功：{reason}", "Not paid: {reason}"))
             }
-            OrderEvent::Charged(units) => {
-                values = values.with_figure("units", Some(units));
-                ((Merchant, Serving), ("商户按 {units} 份扣款", "Units charged by the merchant: {units}"))
+            OrderEvent::Charged(_) => {
+                ((Merchant, Serving), ("商户从预留款项中扣款", "Reservation charged by the merchant"))
             }
             OrderEvent::DeliveryRequested if is_at_terminal => ((Serving, Merchant), ("收款成功", "Sale approved")),
             OrderEvent::Delivered if is_at_terminal => {
