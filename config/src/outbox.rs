@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
+use mpss_domain::sms::SIGNATURE_CHARS_MAX;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
-use crate::check::number;
+use crate::check::{CheckedValues, number};
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "outbox.sms_url", kind: Kind::UrlOrEmpty },
     Key { path: "outbox.sms_inbound_key", kind: Kind::LongKeyOrEmpty },
+    Key { path: "outbox.sms_signature", kind: Kind::AnyText },
+    number("outbox.sms_inbound_age_max_ms", 0, 172_800_000, "ms"),
     number("outbox.sms_batch_max", 1, 10_000, "messages"),
     number("outbox.webhook_batch_max", 1, 10_000, "webhooks"),
     number("outbox.request_timeout_ms", 10, 300_000, "ms"),
@@ -28,6 +31,10 @@ pub struct OutboxSettings {
     /// HMAC key with which the gateway signs inbound SMS: 32 bytes as 64 hex digits; empty to reject inbound SMS over
     /// HTTP.
     pub sms_inbound_key: String,
+    /// The text with which every SMS begins, in both languages; may be empty.
+    pub sms_signature: String,
+    /// Age from which an inbound SMS that would change something is refused, in ms; 0 for no limit.
+    pub sms_inbound_age_max_ms: u64,
     /// Maximum number of SMS per request.
     pub sms_batch_max: usize,
     /// Maximum number of webhook events per request to an SP.
@@ -71,5 +78,13 @@ impl OutboxSettings {
     #[must_use]
     pub const fn request_timeout(&self) -> Duration {
         Duration::from_millis(self.request_timeout_ms)
+    }
+}
+
+pub(crate) fn check(checked: &mut CheckedValues) {
+    const SIGNATURE: &str = "outbox.sms_signature";
+    let is_unfit = |text: &str| text.encode_utf16().count() > SIGNATURE_CHARS_MAX || text.contains(char::is_control);
+    if checked.text(SIGNATURE).is_some_and(is_unfit) {
+        checked.add(SIGNATURE, format!("must be one line of at most {SIGNATURE_CHARS_MAX} characters"));
     }
 }

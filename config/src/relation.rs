@@ -22,6 +22,7 @@ pub(crate) fn check(checked: &mut CheckedValues) {
     crate::nation::check(checked);
     crate::rails::check(checked, "rails.bank_");
     crate::banks::check(checked);
+    crate::ocs::check(checked);
     crate::recharge::check(checked);
     crate::identity::check(checked);
     crate::upp::check(checked);
@@ -30,10 +31,12 @@ pub(crate) fn check(checked: &mut CheckedValues) {
     crate::isag::check(checked);
     crate::portal::check(checked);
     crate::ivr::check(checked);
+    crate::outbox::check(checked);
     crate::smpp::check(checked);
     crate::smgp::check(checked);
     crate::isag_sms::check(checked);
     at_most(checked, "rails.bank_reconnect_min_ms", "rails.bank_reconnect_max_ms");
+    at_most(checked, "ocs.reconnect_min_ms", "ocs.reconnect_max_ms");
     at_most(checked, "smpp.reconnect_min_ms", "smpp.reconnect_max_ms");
     at_most(checked, "smpp.receipt_wait_ms", "smpp.give_up_ms");
     if checked.text("smgp.address").is_some_and(|address| !address.is_empty()) {

@@ -10,6 +10,7 @@ pub(crate) const KEYS: &[Key] = &[
     Key { path: "smgp.address", kind: Kind::PartnerAddressOrEmpty },
     Key { path: "smgp.client_id", kind: Kind::AnyText },
     Key { path: "smgp.secret", kind: Kind::SecretText },
+    Key { path: "smgp.accepts_any_authenticator", kind: Kind::Boolean },
     Key { path: "smgp.service_id", kind: Kind::AnyText },
     Key { path: "smgp.enterprise_code", kind: Kind::AnyText },
     Key { path: "smgp.alphabet", kind: Kind::OneOf(&["gb18030", "ucs2"]) },
@@ -26,6 +27,8 @@ pub struct SmgpSettings {
     pub client_id: String,
     /// The secret with which both ends authenticate: up to 15 ASCII characters.
     pub secret: String,
+    /// Whether a gateway without TLS is trusted although its `AuthenticatorServer` is wrong.
+    pub accepts_any_authenticator: bool,
     /// The `ServiceID` of every message; may be empty.
     pub service_id: String,
     /// The `MsgSrc` of every message; omitted if empty.
@@ -57,6 +60,12 @@ impl SmgpSettings {
     #[must_use]
     pub const fn is_used(&self) -> bool {
         !self.address.is_empty()
+    }
+
+    /// Returns `true` if only the gateway's `AuthenticatorServer` can show that it is genuine.
+    #[must_use]
+    pub fn needs_authenticator(&self) -> bool {
+        !self.accepts_any_authenticator && !self.address.starts_with("tls://")
     }
 
     /// The secret, wiped when it is dropped.

@@ -29,6 +29,25 @@ fn base_file_is_valid() {
 }
 
 #[test]
+fn url_in_any_path_setting_is_refused_with_the_remedy() {
+    for key in [
+        "node.data_dir",
+        "backup.dir",
+        "tls.dir",
+        "portal.help_dir",
+        "accounting.cdr_dir",
+        "accounting.inbox",
+        "number_plan.file",
+    ] {
+        let variable = format!("MPSS__{}", key.replace('.', "__").to_uppercase());
+        let expected =
+            format!("{key} = \"s3://b\" (environment variable {variable}): {}", mpss_config::RemotePathError);
+        assert!(message("", &[(&variable, "s3://b")]).contains(&expected), "{key}");
+    }
+    wrong("backup", "dir", "\"nas:/export\"", &mpss_config::RemotePathError.to_string());
+}
+
+#[test]
 fn service_level_limit_between_two_histogram_bounds_is_refused() {
     wrong("service_levels", "purchase_ms", "800", &format!("must be one of {:?}", mpss_config::DURATION_BOUNDS_MS));
 }
@@ -90,6 +109,11 @@ fn number_out_of_range_reports_range_and_unit() {
     ] {
         wrong(section, key, value, expected);
     }
+}
+
+#[test]
+fn sms_signature_is_short() {
+    wrong("outbox", "sms_signature", &format!("\"{}\"", "x".repeat(21)), "must be one line of at most 20 characters");
 }
 
 #[test]

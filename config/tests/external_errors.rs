@@ -143,6 +143,12 @@ fn smgp_requires_credentials_that_fit_and_excludes_other_transports() {
     let secret = ("MPSS__SMGP__SECRET".to_owned(), "smgp-secret".to_owned());
     let settings = Settings::parse(&format!("{VALID}{whole}"), "file x.toml", [secret]).unwrap();
     assert_eq!(settings.smgp.secret().as_str(), "smgp-secret");
+    let mut gateway = settings.smgp.clone();
+    assert!(!gateway.needs_authenticator(), "TLS authenticates the gateway");
+    gateway.address = "10.0.0.60:8890".into();
+    assert!(gateway.needs_authenticator());
+    gateway.accepts_any_authenticator = true;
+    assert!(!gateway.needs_authenticator());
     assert!(settings.has_sms_receipts() && !format!("{settings:?}").contains("smgp-secret"));
     for (more, key) in [
         ("service_id = \"elevenchars\"", "smgp.service_id"),

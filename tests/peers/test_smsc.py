@@ -95,7 +95,8 @@ def day(cluster, protocol, subscribers, failing):
 @pytest.fixture(scope="module")
 def subscribers(cluster, variant):
     (protocol, count), product = variant, create_products(cluster)
-    return [Subscriber(cluster, number, product, loses_sms=protocol == "smgp") for number in range(1, count + 1)]
+    is_smgp = protocol == "smgp"
+    return [Subscriber(cluster, number, product, loses_sms=is_smgp, has_inbound_ids=is_smgp) for number in range(1, count + 1)]
 
 
 @pytest.fixture(scope="module")

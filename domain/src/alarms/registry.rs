@@ -133,6 +133,8 @@ alarms! {
     DayUncertified "day_uncertified" Major 300 any "日终轧账逾期未完成" "Day not certified";
     ProvinceClosed "province_closed" Critical 10 any "数据恢复后尚未开放业务" "Province closed after a restore";
     MemoryLow "memory_low" Warning 10 any "内存即将不足" "Memory running low";
+    OcsLinkDown "ocs_link_down" Major 60 any "在线计费系统链路中断" "OCS link down";
+    SmsFailing "sms_failing" Major 10 leader "短信大量发送失败" "SMS failing";
 }
 
 impl AlarmCode {

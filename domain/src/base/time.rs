@@ -6,6 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use crate::base::digits::{self, Digits};
+use crate::base::notation::plain_date;
 
 /// Unix time in milliseconds, as written into the log by the leader. Never decreases within one state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -41,6 +42,14 @@ impl LogTime {
     pub fn digits_in_china(self) -> u64 {
         let (year, month, day, hour, minute, second, _) = civil(self.0.saturating_add(CHINA_OFFSET_MS));
         [month, day, hour, minute, second].into_iter().fold(year, |digits, part| digits * 100 + part)
+    }
+
+    /// Converts the integer `yyyyMMddHHmmss` in China time. Returns `None` if there is no such time.
+    #[must_use]
+    pub fn from_digits_in_china(digits: u64) -> Option<Self> {
+        let pair = |position: u32| digits / 100_u64.pow(position) % 100;
+        let ms = from_civil(digits / 100_u64.pow(5), pair(4), pair(3), pair(2), pair(1), pair(0), 0)?;
+        ms.checked_sub(CHINA_OFFSET_MS).map(Self)
     }
 
     /// Returns the month, day, hour, minute and second in China, as used in bank messages.
@@ -164,6 +173,22 @@ impl fmt::Display for BusinessDay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (y, mo, d, ..) = civil(u64::from(self.0) * DAY_MS);
         Digits::default().number::<4>(y).letter(b'-').number::<2>(mo).letter(b'-').number::<2>(d).write(f)
+    }
+}
+
+impl BusinessDay {
+    /// Parses a date from a person or a file, such as `2027-01-05`, `2027/1/5`, `20270105` or `2027年1月5日`. The year
+    /// must come first and have four digits.
+    #[must_use]
+    pub fn parse_lenient(text: &str) -> Option<Self> {
+        text.parse().ok().or_else(|| {
+            let mut date = plain_date(text);
+            if date.len() == 8 && date.bytes().all(|byte| byte.is_ascii_digit()) {
+                date.insert(6, '-');
+                date.insert(4, '-');
+            }
+            date.parse().ok()
+        })
     }
 }
 

@@ -6,9 +6,6 @@ use crate::base::time::{LogTime, civil};
 /// China is eight hours ahead of UTC all year.
 const CHINA_OFFSET_MS: u64 = 8 * 3_600_000;
 
-/// The sender's signature (签名), with which every Chinese SMS begins.
-pub(crate) const SIGNATURE_ZH: &str = "【移动支付】";
-
 /// Capacity of an SMS of one part, in UTF-16 code units.
 const ONE_PART_UNITS: usize = 70;
 
@@ -73,10 +70,10 @@ pub(crate) fn title_zh(title: &str) -> String {
     quoted
 }
 
-/// Quotes a title between two texts, and shortens it so that the signed SMS fits into one part.
-pub(crate) fn one_part_zh(before: &str, title: &str, after: &str) -> String {
+/// Quotes a title between two texts, and shortens it so that the SMS fits into one part with `signature`.
+pub(crate) fn one_part_zh(signature: &str, before: &str, title: &str, after: &str) -> String {
     let units = |text: &str| text.encode_utf16().count();
-    let fixed = units(SIGNATURE_ZH) + units(before) + units("“”") + units(after);
+    let fixed = units(signature) + units(before) + units("“”") + units(after);
     let room = ONE_PART_UNITS.saturating_sub(fixed).max(TITLE_UNITS_MIN);
     let quoted = if units(title) <= room {
         title_zh(title)

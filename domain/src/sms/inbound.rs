@@ -16,38 +16,30 @@ use serde::{Deserialize, Serialize};
 /// Deduplication window for identical messages from one number, in ms of log time.
 pub const DEDUPLICATION_MS: u64 = 120_000;
 
-/// Time within which an identical message of any kind is treated as a redelivery, in ms of log time. The SMS channel
-/// records a protective command under a new digest if it must run again sooner.
-pub const REPEATED_MS: u64 = 20_000;
+/// Time within which an identical message of any kind is probably a redelivery, in ms of log time.
+const REPEATED_MS: u64 = 20_000;
 
 /// Maximum number of distinct messages from one number in [`DEDUPLICATION_MS`]; further ones are refused.
 pub const INBOUND_MAX: usize = 10;
 
-fn assign_number(
-    state: &mut State,
-    from: Msisdn,
-    content: InboundDigest,
-    messages_max: usize,
-) -> Result<Outcome, Refusal> {
-    prune_inbound(state, INBOUND_MAX);
-    if let Some((at, number)) = state.sms.inbound.rows.get(&(from, content)).copied()
-        && state.now.ms_since(at) <= DEDUPLICATION_MS
-    {
-        return Ok(Outcome::InboundSms { number, duplicate: true });
-    }
-    check_rate_limit(state, from, messages_max)?;
+/// The time at which the SMS gateway received a message from the network.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReceivedAt {
+    /// The time by the gateway's clock.
+    pub stamp: LogTime,
+    /// Whether the message reached MPSS so much later that its sender may have given up.
+    pub is_stale: bool,
+}
 
-    // All checks have passed; nothing below may fail.
-    let now = state.now;
-    let inbound = &mut state.sms.inbound;
-    inbound.last += 1;
-    let number = inbound.last;
-    if let Some((before, _)) = inbound.rows.insert((from, content), (now, number)) {
-        inbound.by_time.remove(&(before, from, content));
-    }
-    inbound.by_time.insert((now, from, content), ());
-    state.entry.digest.feed(&(from, content, number));
-    Ok(Outcome::InboundSms { number, duplicate: false })
+/// How a message relates to a recent one with the same sender and text.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Repetition {
+    /// It follows within 20 seconds, with no other message in between.
+    Immediate,
+    /// It follows within 20 seconds, after another message.
+    Interleaved,
+    /// It follows after more than 20 seconds.
+    Late,
 }
 
 fn check_rate_limit(state: &State, from: Msisdn, messages_max: usize) -> Result<(), Refusal> {
@@ -81,6 +73,10 @@ pub struct RecordInboundSms {
     pub digest: InboundDigest,
     /// Kind of command, which selects the deduplication rule.
     pub kind: SmsCommandKind,
+    /// The number of an identical message that this one does not repeat, because that was refused or undone.
+    pub replaces: Option<u64>,
+    /// The gateway's time, if its protocol has one.
+    pub received_at: Option<ReceivedAt>,
 }
 
 /// Assigns a sequence number to an inbound SMS. An identical SMS gets the same number for [`DEDUPLICATION_MS`], or less
@@ -90,33 +86,43 @@ pub struct RecordInboundSms {
 /// [`Refusal::SmsRateLimited`].
 pub(crate) fn record_inbound_sms(
     state: &mut State,
-    &RecordInboundSms { from, digest, kind }: &RecordInboundSms,
+    &RecordInboundSms { from, digest, kind, replaces, received_at }: &RecordInboundSms,
 ) -> Result<Outcome, Refusal> {
-    let inbound = &state.sms.inbound.rows;
-    let messages_max = if kind == SmsCommandKind::Idempotent { 2 * INBOUND_MAX } else { INBOUND_MAX };
-    if let Some((at, number)) = inbound.get(&(from, digest)).copied() {
-        let is_later = state.now.ms_since(at) > REPEATED_MS;
-        let of_sender = || inbound.iter_from((from, InboundDigest(0))).take_while(|((sender, _), _)| *sender == from);
-        let has_newer = || of_sender().any(|(_, (_, other))| *other > number);
+    prune_inbound(state, INBOUND_MAX);
+    let rows = &state.sms.inbound.rows;
+    if let Some((at, number)) = rows.get(&(from, digest)).copied()
+        && state.now.ms_since(at) <= DEDUPLICATION_MS
+        && replaces != Some(number)
+    {
+        let is_late = state.now.ms_since(at) > REPEATED_MS;
+        let mut of_sender = rows.iter_from((from, InboundDigest(0))).take_while(|((sender, _), _)| *sender == from);
+        let has_newer = of_sender.any(|(_, (_, other))| *other > number);
         let is_new = match kind {
             SmsCommandKind::Payment => false,
-            SmsCommandKind::Setting => is_later && has_newer(),
-            SmsCommandKind::Query | SmsCommandKind::Idempotent => is_later,
+            SmsCommandKind::Setting => is_late && has_newer,
+            SmsCommandKind::Query | SmsCommandKind::Idempotent => is_late,
         };
-        if is_new {
-            check_rate_limit(state, from, messages_max)?;
-            rekey(state, from, digest);
+        if !is_new {
+            let repetition = match (is_late, has_newer) {
+                (true, _) => Repetition::Late,
+                (false, true) => Repetition::Interleaved,
+                (false, false) => Repetition::Immediate,
+            };
+            return Ok(Outcome::InboundSms { number, repetition: Some(repetition), received_at });
         }
     }
-    assign_number(state, from, digest, messages_max)
-}
+    check_rate_limit(state, from, if kind == SmsCommandKind::Idempotent { 2 * INBOUND_MAX } else { INBOUND_MAX })?;
 
-impl State {
-    /// Returns the log time in ms since this message was first received from `from`, or `None` if it is not recorded.
-    #[must_use]
-    pub fn inbound_age_ms(&self, from: Msisdn, content: InboundDigest) -> Option<u64> {
-        self.sms.inbound.rows.get(&(from, content)).map(|(at, _)| self.now.ms_since(*at))
-    }
+    // All checks have passed; nothing below may fail.
+    rekey(state, from, digest);
+    let now = state.now;
+    let inbound = &mut state.sms.inbound;
+    inbound.last += 1;
+    let number = inbound.last;
+    inbound.rows.insert((from, digest), (now, number));
+    inbound.by_time.insert((now, from, digest), ());
+    state.entry.digest.feed(&(from, digest, number));
+    Ok(Outcome::InboundSms { number, repetition: None, received_at })
 }
 
 /// Moves a recorded message to another key, so that an identical one counts as new while the old one still counts

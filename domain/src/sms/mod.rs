@@ -59,6 +59,9 @@ use crate::base::time::LogTime;
 /// Maximum number of parts of one SMS.
 pub const PARTS_MAX: u8 = 10;
 
+/// Maximum length of the sender's signature (签名), in UTF-16 code units.
+pub const SIGNATURE_CHARS_MAX: usize = 20;
+
 /// Maximum stored length of an SMSC's message id or failure reason, in characters. SMPP allows 64 for an id.
 pub const MESSAGE_CHARS_MAX: usize = 64;
 

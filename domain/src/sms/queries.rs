@@ -51,6 +51,13 @@ impl State {
         self.sms.awaited.iter().map(|(key, ())| *key)
     }
 
+    /// Returns the SMSC's reason for the latest failure among the 100 SMS that became final last.
+    #[must_use]
+    pub fn latest_sms_failure(&self) -> Option<&str> {
+        let newest = self.sms.by_final_time.iter_before((LogTime(u64::MAX), EffectId(0))).take(100);
+        newest.filter_map(|((_, id), ())| self.sms_record(*id)).find_map(|record| record.reason.as_deref())
+    }
+
     /// Returns the number of SMS by delivery status.
     #[must_use]
     pub fn sms_totals(&self) -> SmsTotals {

@@ -109,6 +109,17 @@ pub enum SmsReply {
     OutcomeUnknown,
     /// The sender's latest work orders that are not closed, newest first.
     WorkOrders(Vec<(WorkOrderId, WorkOrderProgress)>),
+    /// The SMS was too long on its way, and was not executed.
+    Stale(Keyword),
+    /// An order by SMS or voice has ended without a payment.
+    NotBought {
+        /// The product's code.
+        product: ProductCode,
+        /// The total, in fen.
+        amount: Money,
+        /// The refusal; [`Refusal::Unresolved`] if the order was abandoned, in which case a rail may still undo a debit.
+        reason: Refusal,
+    },
 }
 
 impl SmsReply {
@@ -143,6 +154,12 @@ impl SmsReply {
                     keyword.usage().keywords[1]
                 )
             }
+            Self::Stale(keyword) => {
+                format!(
+                    "您的{}指令因短信延迟已失效，本次未执行。如仍需办理，请先查询，再重新发送。",
+                    keyword.usage().keywords[1]
+                )
+            }
             Self::Details(accounts) => join_list("", accounts.iter().map(details_zh), "；", "。"),
             Self::BankBalance { last_four, available } => format!("您尾号{last_four}的银行卡可用余额{available}元。"),
             Self::Offer(Offer { code, title, merchant, price }) => {
@@ -162,6 +179,12 @@ impl SmsReply {
                 format!("您没有处理中的工单。投诉请发送：{}。", Keyword::Complain.usage().zh)
             }
             Self::WorkOrders(all) => join_list("", all.iter().map(progress_zh), "；", "。如需留言，请回复：TS 内容。"),
+            Self::NotBought { product, amount, reason: Refusal::Unresolved } => {
+                format!("购买未成功：订单未能完成，已撤销。商品{product}，{amount}元，如已扣款将自动退回。")
+            }
+            Self::NotBought { product, amount, reason } => {
+                format!("购买未成功：{}。商品{product}，{amount}元，未扣款。", reason.message_zh())
+            }
         }
     }
 
@@ -199,6 +222,10 @@ impl SmsReply {
                 "The same message ({}) was accepted a moment ago and was not carried out again. To repeat it, send it again in two minutes.",
                 keyword.usage().keywords[2]
             ),
+            Self::Stale(keyword) => format!(
+                "Your message ({}) arrived too late and was not carried out. Check your account before you send it again.",
+                keyword.usage().keywords[2]
+            ),
             Self::Details(accounts) => join_list("", accounts.iter().map(details_en), "; ", "."),
             Self::BankBalance { last_four, available } => {
                 format!("Available on your card ending in {last_four}: {available} yuan.")
@@ -223,6 +250,13 @@ impl SmsReply {
             Self::WorkOrders(all) => {
                 join_list("Work order ", all.iter().map(progress_en), "; ", ". To write to us, send: COMPLAIN text.")
             }
+            Self::NotBought { product, amount, reason: Refusal::Unresolved } => format!(
+                "Your order of product {product} for {amount} yuan could not be completed. Any charge will be returned."
+            ),
+            Self::NotBought { product, amount, reason } => format!(
+                "Your order of product {product} for {amount} yuan was refused: {}. Nothing was charged.",
+                reason.code().replace('_', " ")
+            ),
         }
     }
 }

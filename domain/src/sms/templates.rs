@@ -13,8 +13,8 @@ use crate::rails::binding_request::BindingRequestRefusal;
 use crate::sms::corporate_customers::CustomerSms;
 use crate::sms::disputes::DisputeSms;
 use crate::sms::formats::{
-    SIGNATURE_ZH, kind_en, kind_zh, name_en, name_zh, one_part_zh, paying_account_en, paying_account_zh, tier_zh,
-    time_en, time_zh, title_en, title_zh,
+    kind_en, kind_zh, name_en, name_zh, one_part_zh, paying_account_en, paying_account_zh, tier_zh, time_en, time_zh,
+    title_en, title_zh,
 };
 use crate::sms::payers::PayerSms;
 use crate::sms::recovery::RecoverySms;
@@ -23,16 +23,23 @@ use crate::sms::upp_wallet::UppWalletSms;
 use crate::sms::work_orders::WorkOrderSms;
 
 impl SmsContent {
-    /// Renders the SMS in `language`.
+    /// Renders the SMS in `language`, without a signature.
     #[must_use]
     pub fn render(&self, language: Language) -> String {
-        match language {
-            Language::Chinese => [SIGNATURE_ZH, self.chinese().as_str()].concat(),
-            Language::English => format!("[Mobile Payment] {}", self.english()),
-        }
+        self.render_signed(language, "")
     }
 
-    fn chinese(&self) -> String {
+    /// Renders the SMS as it is sent: the sender's `signature` (签名), followed by the text in `language`.
+    #[must_use]
+    pub fn render_signed(&self, language: Language, signature: &str) -> String {
+        let text = match language {
+            Language::Chinese => self.chinese(signature),
+            Language::English => self.english(),
+        };
+        [signature, &text].concat()
+    }
+
+    fn chinese(&self, signature: &str) -> String {
         match self {
             Self::AccountOpened { kind, limits: (per_payment, daily) } => {
                 format!(
@@ -67,7 +74,7 @@ impl SmsContent {
             }
             Self::ToppedUp { amount, balance } => format!("充值{amount}元成功，当前可用余额{balance}元。"),
             Self::Debited { order, title, amount, balance } => {
-                one_part_zh("", title, &format!("已付{amount}元，余额{balance}元，订单{order}"))
+                one_part_zh(signature, "", title, &format!("已付{amount}元，余额{balance}元，订单{order}"))
             }
             Self::Reversed { order, amount, balance } => {
                 format!("订单{order}已冲正，{amount}元已退回您的账户，可用余额{balance}元。")
@@ -85,7 +92,7 @@ impl SmsContent {
                 format!("转账{transfer}未能入账，{amount}元已退回您的账户，可用余额{balance}元。")
             }
             Self::PaidExternal { order, title, amount, kind } => {
-                one_part_zh("", title, &format!("已付{amount}元，付款账户：{}，订单{order}", kind_zh(*kind)))
+                one_part_zh(signature, "", title, &format!("已付{amount}元，付款账户：{}，订单{order}", kind_zh(*kind)))
             }
             Self::ConfirmOpening { code, until } => {
                 format!(
@@ -226,7 +233,9 @@ impl SmsContent {
             Self::AgreementAnnounced { first_day } => {
                 format!("服务协议已修订，将于{first_day}生效，请登录门户网站查看并确认。如不同意，可注销账户。")
             }
-            Self::FreeOrderPlaced { order, title } => one_part_zh("您已免费订购", title, &format!("。订单号{order}。")),
+            Self::FreeOrderPlaced { order, title } => {
+                one_part_zh(signature, "您已免费订购", title, &format!("。订单号{order}。"))
+            }
             Self::PurchaseSummary { since, count, total } => {
                 format!("您自{}起另有{count}笔消费，合计{total}元，明细请登录门户网站查询。", time_zh(*since))
             }

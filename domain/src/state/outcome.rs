@@ -91,8 +91,10 @@ pub enum Outcome {
     InboundSms {
         /// Number of the message; the idempotency key of any command that the message triggers.
         number: u64,
-        /// Whether the message is a duplicate.
-        duplicate: bool,
+        /// How the message repeats the one with that number; `None` if it is new.
+        repetition: Option<crate::sms::inbound::Repetition>,
+        /// The time in the command, which a redelivery under the same request id may contradict.
+        received_at: Option<crate::sms::inbound::ReceivedAt>,
     },
     /// A product has a new delivery deadline, which needs no review.
     DeadlineChanged {
@@ -151,6 +153,8 @@ pub enum Outcome {
     Terminal(crate::base::ids::TerminalId),
     /// The caller's credential is no longer valid. The command had no effect, and this outcome is never stored.
     CredentialEnded,
+    /// An open order by SMS or voice was given up for this reason.
+    PhoneOrderRefused(Refusal),
 }
 
 /// An account as of the command that changed it.

@@ -542,11 +542,13 @@ fn samples() -> Vec<(SmsContent, &'static str, &'static str)> {
     ]
 }
 
+const SIGNATURE: &str = "【移动支付】";
+
 #[test]
 fn every_sms_renders_expected_wording() {
     for (text, chinese, english) in samples() {
-        assert_eq!(text.render(Language::Chinese), format!("【移动支付】{chinese}"));
-        assert_eq!(text.render(Language::English), format!("[Mobile Payment] {english}"));
+        assert_eq!(text.render_signed(Language::Chinese, SIGNATURE), format!("{SIGNATURE}{chinese}"));
+        assert_eq!(text.render_signed(Language::English, SIGNATURE), format!("{SIGNATURE}{english}"));
     }
 }
 
@@ -560,10 +562,24 @@ fn chinese_purchase_notification_fits_one_part() {
             SmsContent::PaidExternal { order, title: title.clone(), amount, kind: AccountKind::Bank },
             SmsContent::FreeOrderPlaced { order, title: title.clone() },
         ] {
-            let text = content.render(Language::Chinese);
+            let text = content.render_signed(Language::Chinese, SIGNATURE);
             assert!(text.encode_utf16().count() <= 70 && text.contains(&order.to_string()), "{text}");
             assert!(text.contains(if title == twelve { twelve } else { "…”" }), "{text}");
+            for signature in ["", "【中国电信广东移动支付】"] {
+                let text = content.render_signed(Language::Chinese, signature);
+                assert!(text.encode_utf16().count() <= 70 && text.starts_with(signature), "{text}");
+            }
         }
+    }
+}
+
+/// A signature outside the GSM alphabet leaves 67 characters for each part of an English SMS too.
+#[test]
+fn help_fits_the_parts_of_one_sms_with_the_longest_signature() {
+    let signature = "签".repeat(mpss_domain::sms::SIGNATURE_CHARS_MAX);
+    for language in [Language::Chinese, Language::English] {
+        let text = SmsContent::Reply(Box::new(SmsReply::Help)).render_signed(language, &signature);
+        assert!(text.encode_utf16().count() <= 67 * usize::from(mpss_domain::sms::PARTS_MAX), "{text}");
     }
 }
 
@@ -630,6 +646,16 @@ fn replies_to_queries_and_purchases_render_expected_wording() {
             "Work order K20260101120000000-44-00001 needs your answer. To write to us, send: COMPLAIN text.",
         ),
         (
+            SmsReply::NotBought { product: code, amount, reason: mpss_domain::Refusal::Unresolved },
+            "购买未成功：订单未能完成，已撤销。商品4400016，12.30元，如已扣款将自动退回。",
+            "Your order of product 4400016 for 12.30 yuan could not be completed. Any charge will be returned.",
+        ),
+        (
+            SmsReply::NotBought { product: code, amount, reason: mpss_domain::Refusal::DeclinedByProvider },
+            "购买未成功：支付渠道拒绝交易。商品4400016，12.30元，未扣款。",
+            "Your order of product 4400016 for 12.30 yuan was refused: declined by provider. Nothing was charged.",
+        ),
+        (
             SmsReply::Unavailable,
             "系统繁忙，本次未能办理，请稍后再试。",
             "The service is busy, and nothing was done. Please try again later.",
@@ -641,8 +667,8 @@ fn replies_to_queries_and_purchases_render_expected_wording() {
         ),
     ] {
         let text = SmsContent::Reply(Box::new(reply));
-        assert_eq!(text.render(Language::Chinese), format!("【移动支付】{chinese}"));
-        assert_eq!(text.render(Language::English), format!("[Mobile Payment] {english}"));
+        assert_eq!(text.render_signed(Language::Chinese, SIGNATURE), format!("{SIGNATURE}{chinese}"));
+        assert_eq!(text.render_signed(Language::English, SIGNATURE), format!("{SIGNATURE}{english}"));
     }
 }
 

@@ -57,24 +57,16 @@ impl Runner {
         }
         if step.keyword == "inbound-sms" {
             let digest = step.name(1)?.bytes().fold(7_u128, |digest, byte| digest * 257 + u128::from(byte));
-            let events = InboundDigest(digest);
-            return Ok(match step.get("order") {
-                Some(kind) => {
-                    let kind = match kind {
-                        "payment" => command::SmsCommandKind::Payment,
-                        "setting" => command::SmsCommandKind::Setting,
-                        "question" => command::SmsCommandKind::Query,
-                        "idempotent" => command::SmsCommandKind::Idempotent,
-                        other => return Err(format!("no order is a {other}")),
-                    };
-                    Command::RecordInboundSms(command::RecordInboundSms { from: to, digest: events, kind })
-                }
-                None => Command::RecordInboundSms(command::RecordInboundSms {
-                    from: to,
-                    digest: events,
-                    kind: command::SmsCommandKind::Payment,
-                }),
-            });
+            let kind = match step.get("order").unwrap_or("payment") {
+                "payment" => command::SmsCommandKind::Payment,
+                "setting" => command::SmsCommandKind::Setting,
+                "question" => command::SmsCommandKind::Query,
+                "idempotent" => command::SmsCommandKind::Idempotent,
+                other => return Err(format!("no order is a {other}")),
+            };
+            let digest = InboundDigest(digest);
+            let record = command::RecordInboundSms { from: to, digest, kind, replaces: None, received_at: None };
+            return Ok(Command::RecordInboundSms(record));
         }
         if step.keyword == "reply" {
             return Ok(Command::ReplyBySms(command::ReplyBySms {

@@ -172,7 +172,18 @@ pub enum SmscEvent {
         from: Msisdn,
         /// Text of the message; may contain a password.
         text: zeroize::Zeroizing<String>,
+        /// What identifies the message across redeliveries.
+        origin: InboundOrigin,
     },
+}
+
+/// The gateway's id and time of an inbound SMS. SMPP has neither.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct InboundOrigin {
+    /// The id, which a redelivery repeats.
+    pub id: Option<String>,
+    /// The time at which the gateway received the message, by its own clock.
+    pub received_at: Option<LogTime>,
 }
 
 impl fmt::Debug for SmscEvent {
@@ -194,6 +205,11 @@ pub trait SmscClient: Send + Sync + 'static {
     /// [`SmscClient::connected_since`] signals each change.
     fn window(&self) -> Option<usize> {
         None
+    }
+
+    /// Returns the time by which the SMSC's clock is known to be behind, in ms.
+    fn clock_lag_ms(&self) -> u64 {
+        0
     }
 
     /// Submits a message, without retrying.

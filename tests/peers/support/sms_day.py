@@ -20,6 +20,8 @@ from support.processes import Process
 SOURCE = "11888"
 PASSWORD, OTHER_PASSWORD = "482913", "591837"
 PRICE = "12.30"
+# It is in the GSM alphabet, so that English SMS are too.
+SIGNATURE = "[MPSS] "
 
 
 class SmsGateway(Process):
@@ -52,6 +54,7 @@ class SmsCluster(Cluster):
     """Three nodes and an SP that send SMS through `gateway`. `settings` is a function, as for `Cluster`."""
 
     SETTINGS = {
+        "outbox.sms_signature": SIGNATURE,
         "outbox.backoff_min_ms": 50,
         "outbox.backoff_max_ms": 500,
         "smpp.receipt_wait_ms": 2_500,
@@ -88,6 +91,7 @@ SMS_PATTERNS = {
     "statement": r"-12\.30元；.*可用余额|-12\.30 yuan; .*available",
     "syntax error": r"指令格式不正确|Please send: ",
     "confirmation request": r"同意请回复Y(\d{6})|Reply Y(\d{6}) to agree",
+    "duplicate": r"本次未重复执行|was not carried out again",
     "declined": r"您已拒绝该笔支付|You have declined the payment",
 }
 
@@ -98,8 +102,9 @@ BALANCE_COMMANDS = ["YE", "余额", "ye ", "ＹＥ", "BALANCE"]
 class Subscriber:
     """One subscriber and the SMS that must reach the handset. If the transport `loses_sms`, the audit must show each loss."""
 
-    def __init__(self, cluster, number, product, loses_sms=False):
+    def __init__(self, cluster, number, product, loses_sms=False, has_inbound_ids=True):
         self.loses_sms = loses_sms
+        self.has_inbound_ids = has_inbound_ids
         self.cluster, self.number, self.product = cluster, number, product
         self.msisdn = f"1890080{number:04}"
         self.expected = collections.Counter()
@@ -159,8 +164,9 @@ class Subscriber:
         if kind == 0:
             self.send_sms(f"DJ {PASSWORD}")
             self.status("frozen")
-            # SMPP has no id for an inbound SMS, so a freeze that is redelivered after the unfreeze would run again.
-            until("the freeze is acknowledged", TIMEOUT, lambda: self.msisdn not in self.cluster.gateway.state().get("mayRedeliver", []))
+            if not self.has_inbound_ids:
+                # A freeze that is redelivered after the unfreeze would run again.
+                until("the freeze is acknowledged", TIMEOUT, lambda: self.msisdn not in self.cluster.gateway.state()["mayRedeliver"])
             self.send_sms(f"jd　{PASSWORD}")
             self.status("active")
             self.expect_sms("frozen", "unfrozen")
@@ -296,9 +302,14 @@ def expect_handsets(subscribers, failing, state):
         got = collections.Counter()
         for text in reassemble_partial(messages)[0] if one.loses_sms else reassemble(messages):
             kinds = [kind for kind, pattern in SMS_PATTERNS.items() if re.search(pattern, text)]
-            if len(kinds) != 1 or not text.startswith(("【移动支付】", "[Mobile Payment] ")):
+            if len(kinds) != 1 or not text.startswith(SIGNATURE):
                 raise CheckFailed(f"{one.msisdn}: {text!r} is {kinds}")
             got[kinds[0]] += 1
+        if not one.has_inbound_ids:
+            # A redelivery that follows another command is answered, because the subscriber may have sent it.
+            for kind in ("duplicate", "statement", "accounts"):
+                got[kind] = min(got[kind], one.expected[kind])
+            got = +got
         if not one.loses_sms:
             expect(f"SMS of {one.msisdn}", dict(got), dict(one.expected))
             continue

@@ -14,10 +14,11 @@ use std::time::Duration;
 use md5::{Digest as _, Md5};
 use mpss_core::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
+use mpss_core::sms::InboundSms;
 use mpss_domain::command;
 use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use mpss_domain::sms::{PartStatus, reference_of};
-use mpss_domain::{Command, EffectId, Msisdn, Refusal, Request, State};
+use mpss_domain::{Command, EffectId, LogTime, Msisdn, Refusal, Request, State};
 use mpss_gateways::parlay_x::DeliveryStatus;
 use mpss_gateways::parlay_x::names::{Interface, Namespaces};
 use mpss_gateways::smsc_client::parse_message_name;
@@ -46,7 +47,7 @@ pub(super) enum Notification {
     /// A delivery receipt.
     Receipt { correlator: String, to: Msisdn, status: DeliveryStatus },
     /// An inbound SMS.
-    Inbound { from: Msisdn, content: String },
+    Inbound { from: Msisdn, content: String, stamp: Option<LogTime> },
 }
 
 impl std::fmt::Debug for Notification {
@@ -92,7 +93,8 @@ impl Notification {
                 if content.chars().count() > INBOUND_CHARS_MAX {
                     return Err(Code::TooLong.with([&INBOUND_CHARS_MAX.to_string()]));
                 }
-                Ok(Self::Inbound { from, content: content.to_owned() })
+                let stamp = once(message, "dateTime")?.and_then(Element::trimmed_text).and_then(time_of);
+                Ok(Self::Inbound { from, content: content.to_owned(), stamp })
             }
             name => Err(Fault::Soap("soapenv:Client", format!("SmsNotification has no operation {name}"))),
         }
@@ -109,8 +111,14 @@ impl Notification {
 
 fn number(of: &Element, name: &'static str) -> Result<Msisdn, Fault> {
     let given = once(of, name)?.and_then(Element::trimmed_text).unwrap_or_default();
-    let given = given.strip_prefix("tel:").unwrap_or(given);
     Msisdn::parse_lenient(given).ok_or_else(|| Code::Address.with([name]))
+}
+
+/// Parses an `xsd:dateTime`, which is in China time unless it has an offset. An unreadable one must not lose the SMS.
+fn time_of(text: &str) -> Option<LogTime> {
+    let in_china = || jiff::tz::offset(8).to_timestamp(text.parse().ok()?).ok();
+    let time = text.parse::<jiff::Timestamp>().ok().or_else(in_china)?;
+    u64::try_from(time.as_millisecond()).ok().map(LogTime)
 }
 
 impl IsagParts {
@@ -155,7 +163,10 @@ impl IsagParts {
             Notification::Receipt { correlator, to, status } => {
                 self.record_receipt(caller, correlator, *to, *status).await
             }
-            Notification::Inbound { from, content } => {
+            Notification::Inbound { from, content, stamp } => {
+                let received_at = stamp.map(|stamp| self.inbound_sms.received_at(stamp, 0));
+                let sms = InboundSms { from: *from, text: content, received_at };
+                // The digest in the header does not cover the body, so a transaction id is valid for one text only.
                 let id = header.transaction.as_deref().map(|transaction| {
                     let key = digest(&[b"mpss-isag-inbound-sms", transaction.as_bytes()]);
                     // Only a digest of the content enters the log.
@@ -163,7 +174,8 @@ impl IsagParts {
                     let content = digest(&[&from.number().to_be_bytes(), &content_digest.0.to_be_bytes()]);
                     Request { key, content: u64::try_from(content >> 64).expect("64 bits are left") }
                 });
-                match self.inbound_sms.receive(CallerRequest { caller, id }, *from, content).await {
+                let id = id.or_else(|| self.inbound_sms.request_id(None, sms));
+                match self.inbound_sms.receive(CallerRequest { caller, id }, sms).await {
                     Ok(_) => Ok(()),
                     Err(RequestError::Refused {
                         refusal: Refusal::DuplicateRequest | Refusal::RequestTooOld, ..

@@ -9,7 +9,7 @@ use mpss_core::request_error::RequestError;
 use mpss_core::self_service::messages::{MessageResult, OfferMessage, OrderMessage, SmsMessage};
 use mpss_core::self_service::purchases::{OrderByProductCode, offer_of};
 use mpss_core::self_service::{SelfService, home_province};
-use mpss_core::sms::SmsCommands;
+use mpss_core::sms::{InboundSms, SmsCommands};
 use mpss_domain::{Channel, Money, Msisdn, ProductCode, ProvinceId, Refusal, Reply, Request};
 use mpss_http::Problem;
 use mpss_http::validation::field;
@@ -24,20 +24,18 @@ const CHANNELS: [(&str, Channel); 2] = [(Channel::Sms.name(), Channel::Sms), (Ch
 
 /// Processes an SMS of a local subscriber that another province has received.
 pub(super) async fn sms(State(peer): State<PeerState>, message: Message) -> HandlerResult {
-    let SmsMessage { received_in, from, text, request_id } = message.read()?;
+    let SmsMessage { received_in, from, text, request_id, received_at } = message.read()?;
     let text = Zeroizing::new(text);
     let received_in = field::province("received_in", &received_in)?;
     message.check_province("received_in", Some(received_in))?;
     let from = field::msisdn("from", &from)?;
     peer.admit_sms(received_in)?;
-    let id = request_id.map(|id| {
-        // Only a keyed digest of the text enters the log.
-        let text = peer.context.password_verifier.inbound_sms_digest(from, &text);
-        Request { key: digest(&format!("mpss-forwarded-sms {received_in} {from} {} {id}", text.0)), content: 0 }
-    });
     let commands = SmsCommands::new(peer.context.clone());
+    let sms = InboundSms { from, text: &text, received_at };
+    // Each province has its own namespace, so that none can occupy the ids of another gateway.
+    let id = request_id.and_then(|id| commands.request_id(Some(&format!("forwarded {received_in} {id}")), sms));
     let request = CallerRequest { caller: message.caller, id };
-    let work = Box::pin(commands.receive_forwarded(request, received_in, from, &text));
+    let work = Box::pin(commands.receive_forwarded(request, received_in, sms));
     respond(peer.within_sms_budget(received_in, from, work).await.map(done))
 }
 

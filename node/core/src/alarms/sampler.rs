@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use mpss_alarms::windows::{self, CommitHistory, CounterWindow, SpaceTrend, StateSize};
 use mpss_alarms::{BackupHealth, CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth};
-use mpss_alarms::{MemoryHealth, TaskHealth};
+use mpss_alarms::{MemoryHealth, SmsHealth, TaskHealth};
 use mpss_cluster::scrub::DataKind;
 use mpss_cluster::{Contact, ReplicaStatus, Role, SYNC_BUCKETS_MS};
 use mpss_config::Partner;
+use mpss_domain::sms::SmsStatus;
 use mpss_domain::{Effect, EffectId, LogTime, RailName};
 use mpss_runtime::supervision::{TaskKind, TaskStatus};
 
@@ -23,6 +24,7 @@ const SYNCS_S: u32 = 60;
 const BACKUP_ERRORS_S: u32 = 30;
 const REQUESTS_S: u32 = 20;
 const CALLS_S: u32 = 300;
+const SMS_S: u32 = 600;
 const STATE_SIZE_S: u32 = 1_800;
 const DAY_S: i64 = 86_400;
 
@@ -30,6 +32,7 @@ const DAY_S: i64 = 86_400;
 pub(crate) fn link_of(rail: RailName) -> String {
     match rail {
         RailName::Communication => Partner::Ismp,
+        RailName::Ocs => Partner::Ocs,
         RailName::Upp => Partner::Upp,
         RailName::Recharge => Partner::Recharge,
         bank => bank.bank_name().map_or(Partner::Bank, Partner::NamedBank),
@@ -62,6 +65,9 @@ pub(super) struct Sampler {
     backup_errors: CounterWindow<1>,
     requests: CounterWindow<2>,
     calls: BTreeMap<String, CounterWindow<2>>,
+    sms: CounterWindow<2>,
+    /// The totals of delivered and failed SMS when this node first had a leader. They include all earlier history.
+    sms_before: Option<[u64; 2]>,
     space: SpaceTrend,
     state_size: StateSize,
     commits: CommitHistory,
@@ -118,6 +124,7 @@ impl Sampler {
             provinces: provinces.collect(),
             requests,
             requests_shed,
+            sms: self.sms(context, contact.has_leader, now),
             tasks: tasks(context),
         };
         let before = alarms.health();
@@ -130,6 +137,17 @@ impl Sampler {
             }
         }
         health
+    }
+
+    fn sms(&mut self, context: &Context, has_leader: bool, now: Duration) -> SmsHealth {
+        let (totals, reason) =
+            context.replica.read(|state| (state.sms_totals(), state.latest_sms_failure().map(str::to_owned)));
+        let totals = [SmsStatus::Delivered, SmsStatus::Failed].map(|status| totals.of(status));
+        let before = self.sms_before.unwrap_or(totals);
+        self.sms_before = self.sms_before.or(has_leader.then_some(totals));
+        let counts = [0, 1].map(|index| totals[index].saturating_sub(before[index]));
+        let [delivered, failed] = self.sms.increase(now, context.alarms.0.timing.seconds(SMS_S), counts);
+        SmsHealth { delivered, failed, reason: reason.filter(|_| failed > 0) }
     }
 
     fn disk(&mut self, context: &Context, now: Duration) -> DiskHealth {
@@ -210,6 +228,7 @@ impl Sampler {
         let banks = [RailName::BankRealTime].into_iter();
         let banks = banks.chain(rails.named_banks.keys().copied().map(RailName::NamedBankRealTime));
         let banks = banks.filter_map(|rail| Some((link_of(rail), Some(rails.bank_rail(rail.bank_name())?.is_open()))));
+        let ocs = rails.ocs.as_ref().map(|ocs| (link_of(RailName::Ocs), Some(ocs.is_open())));
         let others = [RailName::Communication, RailName::Upp, RailName::Recharge].into_iter();
         let others = others.filter(|rail| rails.of(*rail).is_some()).map(link_of);
         let smsc = (settings.has_sms_receipts() || !settings.outbox.sms_url.is_empty()).then(|| SMSC.to_owned());
@@ -224,16 +243,16 @@ impl Sampler {
             let last_result = used.is_up.filter(|is_up| is_leader && (*is_up || name != SMSC || !is_smsc_idle));
             LinkHealth { name, is_up: is_signed_on.or(last_result), since_ms: 0, calls, unanswered }
         };
-        banks.chain(smsc.into_iter().chain(others).map(|name| (name, None))).map(describe).collect()
+        banks.chain(ocs).chain(smsc.into_iter().chain(others).map(|name| (name, None))).map(describe).collect()
     }
 }
 
-/// Logs that a province or a payment rail has been lost or is back. The sessions with banks and the SMSC log that
-/// themselves, with the cause.
+/// Logs that a province or a payment rail has been lost or is back. The connections to banks, the OCS and the SMSC log
+/// that themselves, with the cause.
 fn log_change(was_up: Option<bool>, link: &LinkHealth) {
     let name = link.name.as_str();
     match (was_up, link.is_up) {
-        _ if name == SMSC || name.starts_with("bank") => {}
+        _ if name == SMSC || name == Partner::Ocs.name() || name.starts_with("bank") => {}
         (None | Some(true), Some(false)) => tracing::warn!(link = name, "a link is down"),
         (Some(false), Some(true)) => tracing::info!(link = name, "a link is up again"),
         _ => {}
@@ -275,4 +294,45 @@ async fn queues(context: &Context) -> Vec<QueueHealth> {
         oldest_age_ms: kinds.get(*name).and_then(|(_, due)| now_ms.checked_sub(due.0)),
     };
     Effect::NAMES.iter().map(describe).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use mpss_domain::alarms::AlarmCode;
+    use mpss_domain::command::RecordSmsResults;
+    use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
+    use mpss_domain::sms::{PartUpdate, SmsUpdate};
+    use mpss_domain::{Command, Money, State};
+
+    use super::*;
+    use crate::test_province::{TestNode, local};
+
+    /// Sends an SMS to each of `numbers`, which the SMSC accepts and then reports as rejected.
+    async fn reject(node: &TestNode, numbers: std::ops::Range<u64>) {
+        for to in numbers.map(local) {
+            node.open(to, Money::ZERO).await;
+            let newest = |state: &State| state.sms_candidates(to, EffectId(u64::MAX)).next();
+            let sms = node.context.replica.read(newest).expect("the opening is notified");
+            let updates = [PartUpdate::Submitting { parts: 1 }, PartUpdate::Accepted { message: to.to_string() }];
+            let updates = updates.map(|update| SmsUpdate { sms, part: 0, update }).into();
+            let status = ReceiptStatus::Failed { reason: "REJECTD 006".into() };
+            let receipts = vec![Receipt { to, message: to.to_string(), reference: None, status }];
+            node.propose(Command::RecordSmsResults(RecordSmsResults { updates, receipts })).await;
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn rejected_sms_raise_an_alarm_unless_they_precede_the_start() {
+        let node = TestNode::start().await;
+        let mut sampler = Sampler::default();
+        let mut alarm = async || {
+            let alarms =
+                mpss_alarms::conditions::of(&sampler.sample(&node.context).await, node.context.alarms.0.timing);
+            alarms.into_iter().find(|alarm| alarm.code == AlarmCode::SmsFailing).map(|alarm| alarm.about)
+        };
+        reject(&node, 1..11).await;
+        assert_eq!(alarm().await, None);
+        reject(&node, 11..71).await;
+        assert_eq!(alarm().await.as_deref(), Some("60 of 60 SMS failed, the latest with REJECTD 006"));
+    }
 }

@@ -270,8 +270,10 @@ impl RelayState {
         let lag_ms = self.context.env.clock.wall_ms().saturating_sub(rows.first().map_or(0, |row| row.at.0));
         metrics::histogram!("mpss_sms_lag_seconds").record(Duration::from_millis(lag_ms));
         let now_ms = self.context.env.clock.real_ms();
+        let settings = self.context.settings.clone();
         let work = async move {
-            let (unsent, attempt) = send(&*gateway, &leadership, &alarms, province, rows, now_ms).await;
+            let signature = &settings.outbox.sms_signature;
+            let (unsent, attempt) = send(&*gateway, &leadership, &alarms, province, signature, rows, now_ms).await;
             report.send(RelayMessage::Sent { unsent, attempt });
         };
         self.sending = Some(Task::start(&self.context.env, "sms batch", Box::pin(work)));
@@ -300,10 +302,11 @@ async fn send(
     leadership: &LeadershipTerm,
     alarms: &Alarms,
     province: ProvinceId,
+    signature: &str,
     rows: Vec<EffectRow>,
     now_ms: u64,
 ) -> (Vec<EffectId>, Attempt) {
-    let messages: Vec<OutboundSms> = rows.iter().filter_map(|row| outbound_sms(province, row)).collect();
+    let messages: Vec<OutboundSms> = rows.iter().filter_map(|row| outbound_sms(province, signature, row)).collect();
     let ids: Vec<EffectId> = rows.iter().map(|row| row.id).collect();
     if !leadership.is_current() || is_planted(Mutant::SmsDroppedOnCrash) && !mutant_acknowledge(leadership, &ids).await
     {
@@ -351,12 +354,12 @@ fn message_id(province: ProvinceId, id: EffectId) -> String {
     format!("{province}-{}", id.0)
 }
 
-fn outbound_sms(province: ProvinceId, row: &EffectRow) -> Option<OutboundSms> {
+fn outbound_sms(province: ProvinceId, signature: &str, row: &EffectRow) -> Option<OutboundSms> {
     let Effect::Sms { to, language, content } = &row.effect else { return None };
     Some(OutboundSms {
         message_id: message_id(province, row.id),
         to: to.to_string(),
-        text: content.render(*language),
+        text: content.render_signed(*language, signature),
         language: match language {
             Language::Chinese => "zh",
             Language::English => "en",

@@ -2,6 +2,7 @@
 //! `Debug`, and neither side stores them.
 
 use mpss_domain::ProvinceId;
+use mpss_domain::sms::inbound::ReceivedAt;
 use mpss_routing::PeerError;
 use mpss_routing::wire::refusal_from_wire;
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,8 @@ pub struct SmsMessage {
     pub text: String,
     /// Identifies the SMS across redeliveries, if the SMSC does.
     pub request_id: Option<String>,
+    /// The gateway's time, if it states one.
+    pub received_at: Option<ReceivedAt>,
 }
 
 /// A home province's query for a product of the receiver.

@@ -57,6 +57,27 @@ pub enum Operation {
     OptOut,
 }
 
+impl Operation {
+    /// Returns `true` if the operation only reads.
+    pub(crate) const fn is_query(&self) -> bool {
+        matches!(
+            self,
+            Self::Balance
+                | Self::Details
+                | Self::Limits
+                | Self::Statement { .. }
+                | Self::BankBalance { .. }
+                | Self::Offer { .. }
+                | Self::WorkOrders
+        )
+    }
+
+    /// Returns `true` if each execution moves money again.
+    pub(crate) const fn is_payment(&self) -> bool {
+        matches!(self, Self::Transfer { .. } | Self::TopUp { .. } | Self::BankTopUp { .. } | Self::Buy { .. })
+    }
+}
+
 /// The subscriber who requests an operation, and the route of the request.
 #[derive(Debug, Clone, Copy)]
 pub struct Requester {
@@ -77,6 +98,13 @@ pub enum OperationResult {
     Applied(Reply),
     /// The channel must present this to the subscriber.
     Reply(SmsReply),
+    /// A purchase has ended without a payment. An SMS needs no reply, because the state machine has sent one.
+    NotBought {
+        /// The reason.
+        refusal: Refusal,
+        /// Whether an earlier request with the same id has ended it.
+        replayed: bool,
+    },
 }
 
 /// The executor of [`Operation`]s in the home province.
@@ -138,7 +166,7 @@ impl SelfService {
                     channel,
                     received_in,
                 };
-                return self.buy(request, order).await;
+                return self.buy(request, order, by.language).await;
             }
             // A card is bound by the bank, or requested through a channel in which its number can be entered.
             Operation::SendOpeningCode { kind: AccountKind::Bank }

@@ -6,17 +6,18 @@
 //!                   └─ no: forward it to the home province, which replies to the phone
 //! ```
 //!
-//! All request ids are derived from the number assigned to the SMS, so a redelivery after a lost acknowledgement
-//! executes and sends nothing again. Possession of the handset is one factor. Commands that move money or change an
+//! An SMS keeps its number if the gateway's id or, for two minutes, its text is the same. All other request ids are
+//! derived from that number, so a redelivery executes and sends nothing again. Possession of the handset is one factor. Commands that move money or change an
 //! account also need the payment password, as on the web. No reply repeats the password.
 
 use mpss_domain::accounts::Language;
 use mpss_domain::command::SmsCommandKind;
-use mpss_domain::sms::inbound::REPEATED_MS;
+use mpss_domain::sms::inbound::ReceivedAt;
 use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
-    Channel, Command, Msisdn, Outcome, PaymentStatus, ProvinceId, Refusal, Reply, Request as RequestId, command,
+    Channel, Command, LogTime, Msisdn, Outcome, PaymentStatus, ProvinceId, Refusal, Reply, Request as RequestId,
+    command,
 };
 use mpss_runtime::BoxFuture;
 use sha2::{Digest, Sha256};
@@ -29,6 +30,7 @@ use crate::self_service::messages::{self, MessageResult, SMS_PATH, SmsMessage};
 use crate::self_service::{Operation, OperationResult, Requester, SelfService, done, home_province};
 
 pub(crate) mod command_parser;
+mod redelivery;
 mod repeated;
 
 #[cfg(test)]
@@ -38,6 +40,7 @@ mod tests;
 pub use command_parser::is_command;
 
 use command_parser::{keyword_for, parse};
+use repeated::Verdict;
 
 /// Help is sent at most once in each period of this length, in ms: unrecognized messages may come from a machine.
 const HELP_EVERY_MS: u64 = 3_600_000;
@@ -50,9 +53,33 @@ pub struct SmsCommands {
 
 /// An inbound SMS. Its content may include a password, so it has no `Debug`.
 #[derive(Clone, Copy)]
+pub struct InboundSms<'a> {
+    /// The sender's number.
+    pub from: Msisdn,
+    /// The text.
+    pub text: &'a str,
+    /// The gateway's time, from [`SmsCommands::received_at`].
+    pub received_at: Option<ReceivedAt>,
+}
+
+impl<'a> InboundSms<'a> {
+    /// Creates an SMS whose gateway states no time.
+    #[must_use]
+    pub const fn new(from: Msisdn, text: &'a str) -> Self {
+        Self { from, text, received_at: None }
+    }
+
+    const fn in_province(self, received_in: ProvinceId) -> Inbound<'a> {
+        Inbound { from: self.from, content: self.text, received_at: self.received_at, received_in }
+    }
+}
+
+/// An inbound SMS with its route.
+#[derive(Clone, Copy)]
 struct Inbound<'a> {
     from: Msisdn,
     content: &'a str,
+    received_at: Option<ReceivedAt>,
     /// The province whose SMSC delivered it.
     received_in: ProvinceId,
 }
@@ -66,6 +93,8 @@ enum Step {
     Reply,
     /// The reply to a later repetition of the same SMS.
     RepeatedReply,
+    /// The reply to the same SMS under the same id, with this other time.
+    ReplyAt(LogTime),
 }
 
 impl SmsCommands {
@@ -81,9 +110,9 @@ impl SmsCommands {
     /// # Errors
     /// [`RequestError::Busy`], [`RequestError::Unavailable`], [`RequestError::Unknown`]: redeliver the SMS, which is
     /// safe. [`RequestError::Refused`] if the request id was used for a different SMS.
-    pub async fn receive(&self, request: CallerRequest, from: Msisdn, content: &str) -> Result<Reply, RequestError> {
-        let sms = Inbound { from, content, received_in: self.context.province };
-        match home_province(&self.context, from) {
+    pub async fn receive(&self, request: CallerRequest, sms: InboundSms<'_>) -> Result<Reply, RequestError> {
+        let sms = sms.in_province(self.context.province);
+        match home_province(&self.context, sms.from) {
             Some(home) if home == self.context.province => self.process(None, request, sms).await,
             Some(home) => Box::pin(self.forward(request, sms, home)).await,
             None => {
@@ -105,11 +134,10 @@ impl SmsCommands {
         &self,
         request: CallerRequest,
         received_in: ProvinceId,
-        from: Msisdn,
-        content: &str,
+        sms: InboundSms<'_>,
     ) -> Result<Reply, RequestError> {
         let here = self.context.province;
-        let home = self.context.replica.read(|state| state.home_of(from));
+        let home = self.context.replica.read(|state| state.home_of(sms.from));
         // Only this province can tell a stranger, who gets no reply.
         if home == Err(Refusal::ForeignOperator) {
             return Ok(done(&self.context, false));
@@ -118,7 +146,7 @@ impl SmsCommands {
             return Err(RequestError::refused(Refusal::NotHome));
         }
         self.context.replica.read(|state| state.check_connected(received_in)).map_err(RequestError::refused)?;
-        self.process(None, request, Inbound { from, content, received_in }).await
+        self.process(None, request, sms.in_province(received_in)).await
     }
 
     /// Forwards an SMS to its sender's home province, or tells the sender why that has failed.
@@ -128,6 +156,7 @@ impl SmsCommands {
             from: sms.from.to_string(),
             text: sms.content.to_owned(),
             request_id: request.id.map(|id| format!("{:032x}", id.key)),
+            received_at: sms.received_at,
         };
         let response = match messages::send(&self.context, home, SMS_PATH, &message).await {
             Ok(result) => {
@@ -146,106 +175,75 @@ impl SmsCommands {
         Ok(recorded)
     }
 
-    /// Processes an SMS of a local subscriber. `refused` is the number of an identical SMS that was refused or undone,
+    /// Processes an SMS of a local subscriber. `replaces` is the number of an identical SMS that was refused or undone,
     /// and makes this one count as new.
     fn process<'a>(
         &'a self,
-        refused: Option<u64>,
+        replaces: Option<u64>,
         request: CallerRequest,
         sms: Inbound<'a>,
     ) -> BoxFuture<'a, Result<Reply, RequestError>> {
         Box::pin(async move {
-            let record = self.record(refused, sms);
-            let payment = (record.kind == SmsCommandKind::Payment).then_some(record.digest);
-            let mut reply = self.context.propose(&request, Command::RecordInboundSms(record)).await?;
+            let record = Command::RecordInboundSms(self.record(replaces, sms));
+            let mut reply = self.context.propose(&request, record).await?;
             if let Outcome::Refused(refusal @ (Refusal::DuplicateRequest | Refusal::RequestTooOld)) = reply.outcome {
                 return Err(RequestError::refused(refusal));
             }
-            let Outcome::InboundSms { number, duplicate } = reply.outcome else {
+            let Outcome::InboundSms { number, repetition, received_at } = reply.outcome else {
                 // Rate limited. A reply would only add to the traffic.
                 metrics::counter!("mpss_sms_inbound_total", "result" => "too_many").increment(1);
                 return Ok(reply);
             };
-            let is_resent_by_user = duplicate && !reply.replayed && {
-                let since = |digest| self.context.replica.read(|state| state.inbound_age_ms(sms.from, digest));
-                payment.and_then(since).is_some_and(|ms| ms > REPEATED_MS)
+            // The first delivery decides, so that no SMS is both executed and refused.
+            let expired = Inbound { received_at, ..sms }.expired();
+            let verdict = match (expired, repetition) {
+                (Some(operation), _) => {
+                    self.reply(sms, number, Step::Reply, SmsReply::Stale(keyword_for(&operation))).await?;
+                    Verdict::Answered
+                }
+                _ if reply.replayed => self.judge_redelivery(sms, number, received_at).await?,
+                (None, Some(repetition)) => self.judge_repetition(sms, number, repetition).await?,
+                (None, None) => Verdict::Complete,
             };
-            if duplicate && !reply.replayed && self.must_repeat(sms, number).await? {
+            if verdict == Verdict::New {
                 return self.process(Some(number), CallerRequest::without_id(request.caller), sms).await;
             }
-            let duplicate = duplicate || reply.replayed;
-            let result = if duplicate { "duplicate" } else { "received" };
+            reply.replayed |= repetition.is_some();
+            let result = match verdict {
+                _ if reply.replayed => "duplicate",
+                Verdict::Answered => "stale",
+                _ => "received",
+            };
             metrics::counter!("mpss_sms_inbound_total", "result" => result).increment(1);
-            if is_resent_by_user {
-                return self.repeat_payment(reply, number, request.caller, sms).await;
-            }
-            if let Some(refusal) = self.execute_and_reply(sms, number).await?
+            if verdict == Verdict::Complete
+                && let Some(refusal) = self.execute_and_reply(sms, number).await?
                 && sms.received_in != self.context.province
             {
                 reply.outcome = Outcome::Refused(refusal);
             }
-            reply.replayed = duplicate;
             Ok(reply)
         })
     }
 
-    /// Handles a payment SMS that the subscriber has resent within the deduplication window. If the original was
-    /// refused, no money moved and this is a new order. Otherwise the sender is notified that it was not executed
-    /// again.
-    async fn repeat_payment(
-        &self,
-        recorded: Reply,
-        number: u64,
-        caller: Caller,
-        sms: Inbound<'_>,
-    ) -> Result<Reply, RequestError> {
-        let (language, Some(Ok(operation))) = parse(sms.content) else { return Ok(recorded) };
-        let keyword = keyword_for(&operation);
-        let response = match self.execute(sms, number, language, operation).await {
-            Err(RequestError::Refused { .. }) => {
-                return self.process(Some(number), CallerRequest::without_id(caller), sms).await;
-            }
-            Err(error) => return Err(error),
-            // The original had not reached the log, so this is its first execution.
-            Ok(OperationResult::Applied(reply)) if !reply.replayed => return Ok(recorded),
-            Ok(OperationResult::Applied(_)) => SmsReply::Duplicate(keyword),
-            Ok(OperationResult::Reply(response)) => response,
-        };
-        self.reply(sms, number, Step::RepeatedReply, response).await?;
-        Ok(Reply { replayed: true, ..recorded })
-    }
-
     /// Builds the command that records an inbound SMS.
-    fn record(&self, refused: Option<u64>, Inbound { from, content, .. }: Inbound<'_>) -> command::RecordInboundSms {
-        let digest = match refused {
-            None => self.context.password_verifier.inbound_sms_digest(from, content),
-            Some(number) => {
-                self.context.password_verifier.inbound_sms_digest(from, &Zeroizing::new(format!("{content}\0{number}")))
-            }
+    fn record(&self, replaces: Option<u64>, sms: Inbound<'_>) -> command::RecordInboundSms {
+        let Inbound { from, content, received_at, .. } = sms;
+        let digest_of = |text: &str| self.context.password_verifier.inbound_sms_digest(from, text);
+        let digest = match received_at.filter(|at| at.is_stale) {
+            // The sender is asked to send it again, and that SMS must not count as a duplicate.
+            Some(at) => digest_of(&Zeroizing::new(format!("{content}\0{}", at.stamp.0))),
+            None => digest_of(content),
         };
         let kind = match parse(content).1.and_then(Result::ok) {
-            Some(
-                Operation::Transfer { .. }
-                | Operation::TopUp { .. }
-                | Operation::BankTopUp { .. }
-                | Operation::Buy { .. },
-            ) => SmsCommandKind::Payment,
+            Some(operation) if operation.is_payment() => SmsCommandKind::Payment,
+            Some(operation) if operation.is_query() => SmsCommandKind::Query,
             // Limits may have been changed elsewhere, so they are deduplicated like queries: only immediate repeats are
             // dropped.
-            Some(
-                Operation::Balance
-                | Operation::Details
-                | Operation::Limits
-                | Operation::Statement { .. }
-                | Operation::BankBalance { .. }
-                | Operation::Offer { .. }
-                | Operation::WorkOrders
-                | Operation::SetLimits { .. },
-            ) => SmsCommandKind::Query,
+            Some(Operation::SetLimits { .. }) => SmsCommandKind::Query,
             Some(Operation::Freeze { .. } | Operation::OptIn { .. } | Operation::OptOut) => SmsCommandKind::Idempotent,
             _ => SmsCommandKind::Setting,
         };
-        command::RecordInboundSms { from, digest, kind }
+        command::RecordInboundSms { from, digest, kind, replaces, received_at }
     }
 
     /// Executes a recorded SMS and sends the reply, unless the operation sends its own SMS. Returns a new refusal.
@@ -273,6 +271,7 @@ impl SmsCommands {
                 _ => return Ok(None),
             },
             Ok(OperationResult::Reply(response)) => response,
+            Ok(OperationResult::NotBought { refusal, replayed }) => return Ok((!replayed).then_some(refusal)),
             Err(RequestError::Refused { refusal, .. }) => SmsReply::Refused(keyword, refusal),
             Err(RequestError::Malformed { code: "weak_password", .. }) => SmsReply::WeakPassword,
             Err(RequestError::Malformed { .. }) => SmsReply::Usage(keyword),
@@ -322,6 +321,7 @@ fn request(from: Msisdn, number: u64, step: Step) -> CallerRequest {
         Step::Execute => b"execute",
         Step::Reply => b"reply",
         Step::RepeatedReply => b"again",
+        Step::ReplyAt(time) => &time.0.to_be_bytes(),
     };
     let key = digest(&[b"mpss-inbound-sms", step, &number.to_be_bytes()]);
     CallerRequest::new(sender(from), RequestId { key, content: number })

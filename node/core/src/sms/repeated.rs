@@ -1,49 +1,119 @@
-//! Duplicates of a command whose effect has been undone since, through any channel.
+//! An SMS with the sender and text of a recent one, which may come from the subscriber or from the SMSC.
 //!
-//! A duplicate may come from the subscriber or from the SMSC. A command that protects the account runs again, which is
-//! harmless in both cases. For one that would lift a protection, the subscriber is told that it did not run.
+//! It runs again only where that is harmless in both cases. Otherwise the subscriber is told that it did not run, unless
+//! nothing has happened since the reply to the original.
 
+use mpss_domain::sms::inbound::Repetition;
 use mpss_domain::sms::reply::SmsReply;
-use mpss_domain::{AccountStatus, Refusal, State};
+use mpss_domain::{AccountSelector, AccountStatus, Msisdn, Refusal, State};
 
 use super::command_parser::{keyword_for, parse};
 use super::{Inbound, SmsCommands, Step};
 use crate::request_error::RequestError;
-use crate::self_service::Operation;
+use crate::self_service::{Operation, OperationResult};
+
+/// What remains to be done with a recorded SMS.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    /// Execute it and reply, as far as that has not happened under its number.
+    Complete,
+    /// Record it again as a new SMS.
+    New,
+    /// Nothing.
+    Answered,
+}
+
+/// The present state of a setting that a command has changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Setting {
+    /// It has the command's value.
+    Holds,
+    /// It was changed again through some channel, and the command would protect the account.
+    LessProtective,
+    /// It was changed again in any other way.
+    Changed,
+}
 
 impl SmsCommands {
-    /// Returns `true` if a duplicate of SMS `number` must run as a new command.
-    pub(super) async fn must_repeat(&self, sms: Inbound<'_>, number: u64) -> Result<bool, RequestError> {
-        let (language, Some(Ok(operation))) = parse(sms.content) else { return Ok(false) };
-        let (kind, freezes, limits) = match operation {
-            Operation::Freeze { kind, .. } => (kind, true, None),
-            Operation::Unfreeze { kind, .. } => (kind, false, None),
-            Operation::SetLimits { kind, per_payment, daily, .. } => (kind, false, Some((per_payment, daily))),
-            _ => return Ok(false),
-        };
-        let account = self.service.account(sms.from, kind, limits.is_some()).await;
-        // Completes the original or replays its outcome. A wrong password must not be counted again.
-        let keyword = keyword_for(&operation);
-        match self.execute(sms, number, language, operation).await {
-            Ok(_) | Err(RequestError::Refused { refusal: Refusal::AlreadyFrozen | Refusal::AccountNotFrozen, .. }) => {}
-            Err(RequestError::Refused { .. } | RequestError::Malformed { .. }) => return Ok(false),
-            Err(error) => return Err(error),
+    /// Handles a repetition of SMS `number`.
+    pub(super) async fn judge_repetition(
+        &self,
+        sms: Inbound<'_>,
+        number: u64,
+        repetition: Repetition,
+    ) -> Result<Verdict, RequestError> {
+        let (language, Some(Ok(operation))) = parse(sms.content) else { return Ok(Verdict::Complete) };
+        let is_immediate = repetition == Repetition::Immediate;
+        if operation.is_query() {
+            return Ok(if is_immediate { Verdict::Complete } else { Verdict::New });
         }
-        let account = account?;
-        let compare = move |state: &State| {
-            let account = state.account(account)?;
-            Some(match limits {
-                Some((per_payment, daily)) => (
-                    (per_payment, daily) != (account.per_payment_limit, account.daily_limit),
+        let setting = self.setting(sms.from, &operation).await?;
+        if is_immediate && setting == Setting::Holds {
+            return Ok(Verdict::Complete);
+        }
+        let duplicate = SmsReply::Duplicate(keyword_for(&operation));
+        let is_new_order = operation.is_payment() && repetition == Repetition::Late;
+        // Completes the original or replays its outcome. A wrong password must not be counted again.
+        let (response, verdict) = match self.execute(sms, number, language, operation).await {
+            // The original had not reached the log, so this is its first execution.
+            Ok(OperationResult::Applied(reply)) if !reply.replayed => return Ok(Verdict::Complete),
+            Ok(OperationResult::Reply(response)) => (response, Verdict::Answered),
+            Ok(OperationResult::Applied(_))
+            | Err(RequestError::Refused { refusal: Refusal::AlreadyFrozen | Refusal::AccountNotFrozen, .. }) => {
+                if setting == Setting::LessProtective {
+                    return Ok(Verdict::New);
+                }
+                (duplicate, Verdict::Complete)
+            }
+            // No money has moved.
+            Err(RequestError::Refused { .. }) | Ok(OperationResult::NotBought { .. }) if is_new_order => {
+                return Ok(Verdict::New);
+            }
+            Err(RequestError::Refused { .. } | RequestError::Malformed { .. }) if is_immediate => {
+                return Ok(Verdict::Complete);
+            }
+            Err(RequestError::Refused { .. } | RequestError::Malformed { .. })
+            | Ok(OperationResult::NotBought { .. }) => (duplicate, Verdict::Complete),
+            Err(error) => return Err(error),
+        };
+        self.reply(sms, number, Step::RepeatedReply, response).await?;
+        Ok(verdict)
+    }
+
+    /// Compares the state with what `operation` sets. An operation that sets nothing holds.
+    async fn setting(&self, of: Msisdn, operation: &Operation) -> Result<Setting, RequestError> {
+        let replica = &self.context.replica;
+        let (kind, even_closed) = match *operation {
+            Operation::Freeze { kind, .. } | Operation::Unfreeze { kind, .. } => (kind, false),
+            Operation::SetLimits { kind, .. } | Operation::Close { kind, .. } => (kind, true),
+            Operation::SetDefault { kind, .. } => (Some(kind), false),
+            Operation::SetPassword { .. } => (None, false),
+            _ => return Ok(Setting::Holds),
+        };
+        let id = match self.service.account(of, kind, even_closed).await {
+            Err(RequestError::Refused { .. }) => return Ok(Setting::Holds),
+            found => found?,
+        };
+        let compare = |state: &State| {
+            let account = state.account(id)?;
+            let is_frozen = matches!(account.status, AccountStatus::Frozen { .. });
+            let (holds, protects) = match operation {
+                Operation::Freeze { .. } => (is_frozen, true),
+                Operation::Unfreeze { .. } => (!is_frozen, false),
+                &Operation::SetLimits { per_payment, daily, .. } => (
+                    (per_payment, daily) == (account.per_payment_limit, account.daily_limit),
                     per_payment <= account.per_payment_limit && daily <= account.daily_limit,
                 ),
-                None => (matches!(account.status, AccountStatus::Frozen { .. }) != freezes, freezes),
-            })
+                Operation::SetDefault { .. } => (state.select_account(of, AccountSelector::Default)?.id == id, false),
+                // The result is used only if the original has set this password, so it allows no guess.
+                Operation::SetPassword { new, .. } => {
+                    let subscriber = state.subscriber(of);
+                    (self.context.password_verifier.verify(of, new, subscriber.as_ref()).ok()?.matches, false)
+                }
+                _ => (account.status == AccountStatus::Closed, false),
+            };
+            (!holds).then_some(if protects { Setting::LessProtective } else { Setting::Changed })
         };
-        let (is_undone, protects) = self.context.replica.read_linearizable(compare).await?.unwrap_or_default();
-        if is_undone && !protects {
-            self.reply(sms, number, Step::RepeatedReply, SmsReply::Duplicate(keyword)).await?;
-        }
-        Ok(is_undone && protects)
+        Ok(replica.read(compare).unwrap_or(Setting::Holds))
     }
 }

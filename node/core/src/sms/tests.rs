@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use mpss_domain::accounts::{Language, Tier};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::rails::funding::{Billing, FundingSource};
 use mpss_domain::sms::keyword::{Keyword, TABLE};
 use mpss_domain::sms::reply::SmsReply;
@@ -10,13 +11,15 @@ use mpss_domain::{
     AccountKind, AccountSelector, AccountStatus, Command, Effect, EffectId, LogTime, Money, Msisdn, PasswordCheck,
     Refusal, Scope, SmsContent, State, command,
 };
+use mpss_secrets::password::authorization::PayerProof;
 use proptest::prelude::*;
 
-use super::SmsCommands;
 use super::command_parser::{is_command, keyword_for, parse};
+use super::{InboundSms, SmsCommands};
 use crate::caller::{Caller, CallerRequest};
+use crate::request_error::RequestError;
 use crate::self_service::Operation;
-use crate::test_province::{HomeFaults, TestNode, local, opening, visitor};
+use crate::test_province::{HomeFaults, TestNode, local, opening, password, visitor};
 
 fn command(content: &str) -> Operation {
     match parse(content).1 {
@@ -140,6 +143,7 @@ fn recharge_pin_may_follow_a_phone_number() {
         ("CZ 1234 5678 9012 345678", None, "123456789012345678"),
         ("CZ 1234-5678-9012-345678", None, "123456789012345678"),
         ("CZ 18900000002 1234 5678 9012 345678", Some(18_900_000_002), "123456789012345678"),
+        ("CZ 0189 2200 0001 2345 6789", None, "01892200000123456789"),
         // On their own these are PINs, even though they resemble phone numbers.
         ("CZ 18900000002", None, "18900000002"),
         ("CZ 8618900000002", None, "8618900000002"),
@@ -164,6 +168,8 @@ fn incomplete_command_gets_usage_and_other_input_is_not_guessed() {
         ("KT 739164 739165", SmsReply::PasswordsDiffer),
         ("GM 739164 591837 591838", SmsReply::PasswordsDiffer),
         ("ZF 18900000002 1.234 739164", SmsReply::Usage(Keyword::Pay)),
+        ("ZF 1892200011.0 5 739164", SmsReply::Usage(Keyword::Pay)),
+        ("XE 1,050 739164", SmsReply::Usage(Keyword::Limits)),
         ("YE 1", SmsReply::Usage(Keyword::Balance)),
         // Anything beyond a polite ending may change the meaning.
         ("Y123456 不同意", SmsReply::Usage(Keyword::Yes)),
@@ -300,10 +306,33 @@ impl TestNode {
     async fn send_sms(&self, from: Msisdn, content: &str) -> Vec<String> {
         let before = self.context.replica.read(|state| sent_sms(state, from)).len();
         SmsCommands::new(self.context.clone())
-            .receive(CallerRequest::without_id(Caller::ANONYMOUS), from, content)
+            .receive(CallerRequest::without_id(Caller::ANONYMOUS), InboundSms::new(from, content))
             .await
             .unwrap();
         self.context.replica.read(|state| sent_sms(state, from)).split_off(before)
+    }
+
+    /// Delivers an SMS with the gateway's id and time, and returns the SMS that its sender gets.
+    async fn deliver(&self, from: Msisdn, id: &str, stamp: LogTime, text: &str) -> Vec<String> {
+        let before = self.context.replica.read(|state| sent_sms(state, from)).len();
+        let commands = SmsCommands::new(self.context.clone());
+        let sms = InboundSms { from, text, received_at: Some(commands.received_at(stamp, 0)) };
+        let request = CallerRequest { caller: Caller::ANONYMOUS, id: commands.request_id(Some(id), sms) };
+        commands.receive(request, sms).await.unwrap();
+        self.context.replica.read(|state| sent_sms(state, from)).split_off(before)
+    }
+
+    fn minutes_ago(&self, minutes: u64) -> LogTime {
+        LogTime(self.context.env.clock.real_ms() - minutes * 60_000)
+    }
+
+    /// Sends each text, and checks that it gets one reply with the expected part, or none.
+    async fn converse(&self, from: Msisdn, steps: &[(&str, Option<&str>)]) {
+        for (content, reply) in steps {
+            let sent = self.send_sms(from, content).await;
+            assert_eq!(sent.len(), usize::from(reply.is_some()), "{content}: {sent:?}");
+            assert!(reply.is_none_or(|reply| sent[0].contains(reply)), "{content}: {sent:?}");
+        }
     }
 
     fn account_of(&self, payee: Msisdn) -> Option<(AccountStatus, Money)> {
@@ -375,7 +404,7 @@ async fn complaint_by_sms_opens_one_work_order_which_further_messages_continue()
     assert!(confirmation.len() == 1 && confirmation[0].contains(&id), "{confirmation:?}");
     assert_eq!(node.send_sms(me, "TS 没收到卡密").await, Vec::<String>::new(), "a redelivery");
     let (commands, request) = (SmsCommands::new(node.context.clone()), CallerRequest::without_id(Caller::ANONYMOUS));
-    commands.receive_forwarded(request, "51".parse().unwrap(), me, "投诉 请尽快").await.unwrap();
+    commands.receive_forwarded(request, "51".parse().unwrap(), InboundSms::new(me, "投诉 请尽快")).await.unwrap();
     let entries: Vec<_> =
         node.context.replica.read(|state| state.work_orders_of(me).map(|row| row.entries.len()).collect());
     assert_eq!(entries, [2]);
@@ -413,7 +442,7 @@ async fn undone_protection_is_repeated_at_once_and_never_lifted_by_a_duplicate()
     let node = TestNode::start().await;
     let me = local(1);
     node.open(me, Money::yuan(10)).await;
-    for (content, reply) in [
+    let steps = [
         ("XE 20 50 739164", Some("单笔限额20.00元")),
         ("XE 30 50 739164", Some("单笔限额30.00元")),
         ("XE 20 50 739164", Some("单笔限额20.00元")),
@@ -426,12 +455,138 @@ async fn undone_protection_is_repeated_at_once_and_never_lifted_by_a_duplicate()
         ("JD 739164", None),
         ("解冻 739164", Some("已解冻")),
         ("DJ 739164", Some("已冻结")),
-    ] {
-        let sent = node.send_sms(me, content).await;
-        assert_eq!(sent.len(), usize::from(reply.is_some()), "{content}: {sent:?}");
-        assert!(reply.is_none_or(|reply| sent[0].contains(reply)), "{content}: {sent:?}");
-    }
+    ];
+    node.converse(me, &steps).await;
     assert_eq!(node.account_of(me).unwrap().0, AccountStatus::Frozen { until: None });
+}
+
+const NOT_REPEATED: Option<&str> = Some("本次未重复执行");
+const TRANSFER: &str = "ZF 18900000002 10 739164";
+
+/// Starts a province in which subscriber 1 has 100 yuan, and subscriber 2 an empty wallet.
+async fn payer_and_payee() -> (TestNode, Msisdn) {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(100)).await;
+    node.open(local(2), Money::ZERO).await;
+    (node, local(1))
+}
+
+#[tokio::test(start_paused = true)]
+async fn command_repeated_after_another_is_executed_or_answered() {
+    let (node, me) = payer_and_payee().await;
+    let steps = [
+        ("GM 739164 591837", Some("支付密码已修改")),
+        ("GM 591837 739164", Some("支付密码已修改")),
+        ("GM 739164 591837", NOT_REPEATED),
+        ("ZX 739164", Some("账户尚有余额")),
+        ("YE", Some("100.00元")),
+        (TRANSFER, Some("转账10.00元")),
+        ("YE", Some("90.00元")),
+        ("YE", None),
+        (TRANSFER, NOT_REPEATED),
+        ("ZX 739164", NOT_REPEATED),
+        ("MR XN 739164", Some("默认")),
+    ];
+    node.converse(me, &steps).await;
+    node.advance_time(21_000).await;
+    node.converse(me, &[("MR XN 739164", NOT_REPEATED), ("GM 739164 591837", Some("支付密码已修改"))]).await;
+    assert_eq!(node.account_of(me).unwrap().1, Money::yuan(90));
+}
+
+#[tokio::test(start_paused = true)]
+async fn password_change_that_another_channel_has_undone_is_answered() {
+    let node = TestNode::start().await;
+    let account = node.open(local(1), Money::ZERO).await;
+    node.converse(local(1), &[("GM 739164 591837", Some("支付密码已修改")), ("GM 739164 591837", None)]).await;
+    let change = crate::home::ChangeAccount {
+        account,
+        password: password("591837"),
+        new_password: Some(password("739164")),
+        per_payment_limit: None,
+        daily_limit: None,
+    };
+    node.home.change_account(node.request(), change).await.unwrap();
+    node.converse(local(1), &[("GM 739164 591837", NOT_REPEATED)]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn redelivery_with_the_gateways_id_has_no_effect_at_any_later_time() {
+    let (node, me) = payer_and_payee().await;
+    let at = node.minutes_ago(0);
+    let refused = "ZF 18900000003 10 739164";
+    let all = [("1", TRANSFER), ("2", refused), ("3", "DJ 739164"), ("4", "JD 739164"), ("5", "YE")];
+    for (id, text) in all {
+        assert_eq!(node.deliver(me, id, at, text).await.len(), 1, "{text}");
+    }
+    node.open(local(3), Money::ZERO).await;
+    for pause_ms in [0, 130_000, 30 * 3_600_000] {
+        node.advance_time(pause_ms).await;
+        for (id, text) in all.into_iter().rev() {
+            assert_eq!(node.deliver(me, id, at, text).await, Vec::<String>::new(), "{text} after {pause_ms} ms");
+        }
+    }
+    assert_eq!(node.account_of(me), Some((AccountStatus::Active, Money::yuan(90))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn reused_id_hides_no_other_sms_and_pays_nothing_twice() {
+    let (node, me) = payer_and_payee().await;
+    let first = [(me, TRANSFER), (me, "YE"), (local(2), "YE"), (me, "ZF 18900000002 5 739164")];
+    for (from, text) in first {
+        assert_eq!(node.deliver(from, "7", node.minutes_ago(5), text).await.len(), 1, "{text}");
+    }
+    node.advance_time(130_000).await;
+    assert!(node.deliver(me, "7", node.minutes_ago(0), TRANSFER).await[0].contains("本次未重复执行"));
+    assert!(node.deliver(me, "7", node.minutes_ago(0), "YE").await[0].contains("85.00元"));
+    assert!(node.deliver(me, "8", node.minutes_ago(0), TRANSFER).await[0].contains("转账10.00元"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn stale_command_is_refused_once_and_can_be_sent_again_at_once() {
+    let (node, me) = payer_and_payee().await;
+    let old = node.minutes_ago(30 * 60);
+    for text in [TRANSFER, "GM 739164 591837", "DJ 739164", "Y123456"] {
+        let sent = node.deliver(me, "1", old, text).await;
+        assert!(sent.len() == 1 && sent[0].contains("已失效"), "{text}: {sent:?}");
+        assert_eq!(node.deliver(me, "1", old, text).await, Vec::<String>::new(), "{text}");
+    }
+    assert!(node.deliver(me, "2", old, "YE").await[0].contains("100.00元"));
+    assert!(node.deliver(me, "3", node.minutes_ago(9), TRANSFER).await[0].contains("转账10.00元"));
+    // A clock that is ahead or was never set says nothing about the age.
+    for (stamp, yuan) in [(node.minutes_ago(0).plus_ms(86_400_000), 1), (LogTime(0), 2)] {
+        assert!(node.deliver(me, "4", stamp, &format!("ZF 18900000002 {yuan} 739164")).await[0].contains("转账"));
+    }
+    let in_utc = node.minutes_ago(8 * 60);
+    let commands = SmsCommands::new(node.context.clone());
+    assert_eq!([0, 8 * 3_600_000].map(|lag_ms| commands.received_at(in_utc, lag_ms).is_stale), [true, false]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_transfer_is_refused_if_its_redelivery_is_stale() {
+    let (node, me) = payer_and_payee().await;
+    let commands = SmsCommands::new(node.context.clone());
+    // A node recorded the SMS in time, and then crashed.
+    let stamp = node.minutes_ago(60);
+    let sms = InboundSms { from: me, text: TRANSFER, received_at: Some(commands.received_at(stamp, 3_600_000)) };
+    let request = CallerRequest { caller: Caller::ANONYMOUS, id: commands.request_id(Some("1"), sms) };
+    let record = Command::RecordInboundSms(commands.record(None, sms.in_province(node.context.province)));
+    node.context.propose(&request, record).await.unwrap();
+    assert!(node.deliver(me, "1", stamp, TRANSFER).await[0].contains("已失效"));
+    assert_eq!(node.deliver(me, "1", stamp, TRANSFER).await, Vec::<String>::new());
+    assert_eq!(node.account_of(me).unwrap().1, Money::yuan(100));
+}
+
+#[tokio::test(start_paused = true)]
+async fn forwarded_sms_keeps_its_id_and_its_age() {
+    let node = TestNode::start().await;
+    let old = node.minutes_ago(11);
+    for id in ["1", "1", "2"] {
+        node.deliver(visitor(1), id, old, TRANSFER).await;
+    }
+    let forwarded = node.peers.records().messages;
+    let ids: Vec<_> = forwarded.iter().map(|message| message["request_id"].as_str().unwrap()).collect();
+    assert!(ids[0] == ids[1] && ids[0] != ids[2], "{ids:?}");
+    assert_eq!(forwarded[0]["received_at"], serde_json::json!({ "stamp": old.0, "is_stale": true }));
 }
 
 #[tokio::test(start_paused = true)]
@@ -503,10 +658,12 @@ async fn recorded_but_unfinished_sms_completes_on_redelivery() {
             from: me,
             digest: content,
             kind: command::SmsCommandKind::Query,
+            replaces: None,
+            received_at: None,
         })))
         .await
         .unwrap();
-    assert!(matches!(recorded.outcome, Outcome::InboundSms { duplicate: false, .. }));
+    assert!(matches!(recorded.outcome, Outcome::InboundSms { repetition: None, .. }));
     assert_eq!(node.send_sms(me, "YE").await.len(), 1);
     assert_eq!(node.send_sms(me, "YE").await.len(), 0);
 }
@@ -533,15 +690,16 @@ async fn failed_order_in_another_province_is_reported_and_keeps_its_id() {
     let me = local(1);
     node.open(me, Money::yuan(10)).await;
     for (faults, yuan, reply) in [
-        (HomeFaults::Unreachable, 1, "本次未能办理"),
+        (HomeFaults::Unreachable, 1, "已撤销。商品5100011，1.00元"),
         (HomeFaults::Refuses(Refusal::PriceChanged.number()), 2, "价格已变更"),
-        (HomeFaults::LosesResponses, 3, "暂时无法确认"),
+        (HomeFaults::LosesResponses, 3, "已撤销。商品5100011，3.00元"),
     ] {
         node.peers.behave(faults);
-        assert!(node.send_sms(me, &format!("DG 5100011 {yuan} 739164")).await[0].contains(reply), "{faults:?}");
+        let replies = node.send_sms(me, &format!("DG 5100011 {yuan} 739164")).await;
+        assert!(replies.len() == 1 && replies[0].contains(reply), "{faults:?}: {replies:?}");
     }
     node.peers.behave(HomeFaults::Responds);
-    node.send_sms(me, "DG 5100011 3 739164").await;
+    assert_eq!(node.send_sms(me, "DG 5100011 3 739164").await, Vec::<String>::new());
     let orders = node.peers.records().messages;
     assert!(orders.iter().all(|order| !order.to_string().contains("\"739164\"")), "{orders:?}");
     assert_eq!(
@@ -549,6 +707,81 @@ async fn failed_order_in_another_province_is_reported_and_keeps_its_id() {
         (2, &orders[1]["request_id"]),
         "a redelivery is the same order"
     );
+    assert_eq!(node.pay_last_order().await, Err(Refusal::AlreadyReversed), "the buyer was told that it has failed");
+    assert_eq!(node.account_of(me).unwrap().1, Money::yuan(10));
+}
+
+impl TestNode {
+    /// Requests the payment of the last order that was sent to another province, as that province does.
+    async fn pay_last_order(&self) -> Result<(), Refusal> {
+        let order = self.peers.records().messages.pop().unwrap();
+        let serving = "51".parse().unwrap();
+        let now = self.context.replica.read(State::now);
+        let request = command::PayRequest {
+            payment: IssuedId::issue(now, serving, 1),
+            order: IssuedId::issue(now, serving, 1),
+            serving,
+            msisdn: local(1),
+            epoch: 1,
+            scope: Scope::Roaming,
+            location: serving,
+            account: AccountSelector::Default,
+            amount: Money::fen(order["amount_fen"].as_i64().unwrap()),
+            title: "tea".to_owned(),
+            password_check: PasswordCheck { verifier_version: 0, matches: false, by_owner: false },
+            kind: command::PaymentKind::Plain,
+        };
+        let proof = PayerProof::Authorization(order["authorization"].as_str().unwrap().to_owned());
+        match self.home.pay(Caller::ANONYMOUS, request, proof).await {
+            Ok(_) => Ok(()),
+            Err(RequestError::Refused { refusal, .. }) => Err(refusal),
+            Err(error) => panic!("{error}"),
+        }
+    }
+
+    /// Completes when an order has reached the other province.
+    async fn order_is_sent(&self) {
+        while self.peers.records().messages.is_empty() {
+            self.context.env.clock.sleep(std::time::Duration::from_millis(1)).await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn order_whose_response_is_lost_gets_one_sms_with_the_result_of_its_payment() {
+    for (text, result, expected) in [
+        ("DG 5100011 3 739164", Ok(()), "已付3.00元"),
+        ("DG 5100011 30 739164", Err(Refusal::InsufficientFunds), "余额不足"),
+        ("DG 5100011 3 591837", Err(Refusal::WrongPassword), "密码"),
+    ] {
+        let node = TestNode::start().await;
+        node.open(local(1), Money::yuan(10)).await;
+        node.peers.behave(HomeFaults::HoldsAfter);
+        let seller = async {
+            node.order_is_sent().await;
+            node.pay_last_order().await
+        };
+        let (replies, paid) = tokio::join!(node.send_sms(local(1), text), seller);
+        assert_eq!(paid, result);
+        assert!(replies.len() == 1 && replies[0].contains(expected), "{replies:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn order_whose_node_fails_during_the_call_is_reported_by_its_timer() {
+    let node = TestNode::start().await;
+    node.open(local(1), Money::yuan(10)).await;
+    node.peers.behave(HomeFaults::HoldsAfter);
+    tokio::select! {
+        biased;
+        replies = node.send_sms(local(1), "DG 5100011 3 739164") => panic!("{replies:?}"),
+        () = node.order_is_sent() => {}
+    }
+    node.advance_time(mpss_domain::orders::by_phone::OPEN_MS).await;
+    node.propose(Command::Tick).await;
+    let sent = node.context.replica.read(|state| sent_sms(state, local(1)));
+    assert_eq!(sent.iter().filter(|sms| sms.contains("购买未成功")).count(), 1, "{sent:?}");
+    assert_eq!(node.pay_last_order().await, Err(Refusal::AlreadyReversed));
 }
 
 #[tokio::test(start_paused = true)]
@@ -562,7 +795,8 @@ async fn sms_of_a_visitor_is_forwarded_and_that_of_a_foreign_number_is_ignored()
 
     node.peers.behave(HomeFaults::Unreachable);
     let commands = SmsCommands::new(node.context.clone());
-    let result = commands.receive(CallerRequest::without_id(Caller::ANONYMOUS), visitor(1), "YE").await;
+    let result =
+        commands.receive(CallerRequest::without_id(Caller::ANONYMOUS), InboundSms::new(visitor(1), "YE")).await;
     assert!(result.is_err(), "the SMSC must redeliver it");
     node.peers.behave(HomeFaults::LosesResponses);
     assert!(node.send_sms(visitor(1), "MX").await[0].contains("暂时无法确认"));

@@ -1,16 +1,17 @@
 //! Interpretation of `Deliver`: reports and inbound SMS.
 
-use mpss_domain::Msisdn;
-use mpss_domain::sms::receipt::Receipt;
+use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
+use mpss_domain::{LogTime, Msisdn};
 use zeroize::Zeroizing;
 
 use super::wire::{Deliver, MessageId};
-use crate::smpp::receipt::{number, status_of_text};
+use crate::smpp::receipt::number;
 use crate::sms_link::alphabet::coding;
 use crate::sms_link::inbound_text;
 use crate::sms_link::protocol::Request;
 use crate::sms_link::reassembly::{Position, Segment, split_header};
-use crate::smsc_client::SmscEvent;
+use crate::sms_link::receipt_text::ReceiptText;
+use crate::smsc_client::{InboundOrigin, SmscEvent};
 
 /// Length of a `MsgID`, in bytes.
 const ID_BYTES: usize = size_of::<MessageId>();
@@ -26,12 +27,20 @@ pub(super) fn interpret(deliver: &Deliver) -> Request<MessageId> {
     let (position, text) = if content.has_header { split_header(bytes) } else { (None, bytes) };
     // Only these two values mean the same in SMPP.
     let coding = if matches!(content.format, coding::UCS2 | coding::GBK) { content.format } else { coding::ASCII };
+    let origin = InboundOrigin {
+        // A gateway that assigns no ids fills the field with one value.
+        id: id.iter().any(|byte| *byte != id[0]).then(|| hex::encode(id)),
+        received_at: deliver.received_at.parse().ok().and_then(LogTime::from_digits_in_china),
+    };
     // PkTotal and PkNumber come without a reference.
     match position.or_else(|| Position::new(0, content.total, content.number)) {
         Some(position) => {
-            Request::Segment(id, Segment { from, position, coding, bytes: Zeroizing::new(text.to_vec()) })
+            Request::Segment(id, Segment { from, position, coding, bytes: Zeroizing::new(text.to_vec()), origin })
         }
-        None => Request::Delivery(id, Some(SmscEvent::InboundSms { from, text: inbound_text::decode(coding, text) })),
+        None => Request::Delivery(
+            id,
+            Some(SmscEvent::InboundSms { from, text: inbound_text::decode(coding, text), origin }),
+        ),
     }
 }
 
@@ -43,20 +52,33 @@ fn subscriber(field: &str) -> Option<Msisdn> {
 fn report(deliver: &Deliver) -> Option<Receipt> {
     // Some gateways do not swap the original's source and destination.
     let to = subscriber(&deliver.source).or_else(|| subscriber(&deliver.destination))?;
-    let (label, rest) = deliver.content.bytes.split_at_checked(3)?;
-    if !label.eq_ignore_ascii_case(b"id:") {
-        return None;
-    }
-    let (message, rest) = match rest.split_at_checked(2 * ID_BYTES) {
-        // Some write the id's 20 digits as text. A binary id cannot be mistaken for that, because a space follows it.
+    let bytes = deliver.content.bytes.as_slice();
+    let labelled = bytes.split_at_checked(3).filter(|(label, _)| label.eq_ignore_ascii_case(b"id:"));
+    let bytes = labelled.map_or(bytes, |(_, rest)| rest);
+    let (message, rest) = match bytes.split_at_checked(2 * ID_BYTES) {
+        // Some write the id's 20 digits as text. A binary id begins with an area code, which is no digit in ASCII.
         Some((digits, rest)) if digits.iter().all(u8::is_ascii_hexdigit) => {
             (String::from_utf8_lossy(digits).to_ascii_lowercase(), rest)
         }
-        _ => rest.split_at_checked(ID_BYTES).map(|(id, rest)| (hex::encode(id), rest))?,
+        _ => bytes.split_at_checked(ID_BYTES).map(|(id, rest)| (hex::encode(id), rest))?,
     };
-    let printable = |byte: &u8| if byte.is_ascii_graphic() { char::from(byte.to_ascii_lowercase()) } else { ' ' };
+    let printable = |byte: &u8| if byte.is_ascii_graphic() { char::from(*byte) } else { ' ' };
     let text: Zeroizing<String> = Zeroizing::new(rest.iter().map(printable).collect());
-    // The last field quotes the message. If `err:` is blank, that quotation must not become the reason.
-    let fields = text.split("text:").next()?;
-    Some(Receipt { to, message, reference: None, status: status_of_text(fields)? })
+    let status = match ReceiptText::parse(&text).status().or_else(|| by_offsets(&text)?.status())? {
+        // MPSS cannot cancel a message over SMGP, so the gateway has deleted it.
+        ReceiptStatus::Deleted => ReceiptStatus::Failed { reason: "DELETED".into() },
+        status => status,
+    };
+    Some(Receipt { to, message, reference: None, status })
+}
+
+/// Reads the fields that follow a report's id by their position, for a gateway with other labels or none.
+fn by_offsets(text: &str) -> Option<ReceiptText<'_>> {
+    // The offsets of the two dates, the state and the error: in the specification's layout, and without labels.
+    [[31, 52, 68, 80], [6, 16, 26, 33]].into_iter().find_map(|[submitted, done, state, error]| {
+        let field = |at: usize, width: usize| text.get(at..at + width);
+        let is_date = |at| field(at, 10).is_some_and(|date| date.bytes().all(|byte| byte.is_ascii_digit()));
+        let fields = ReceiptText { id: "", state: field(state, 7)?.trim(), error: field(error, 3)?.trim() };
+        (is_date(submitted) && is_date(done)).then_some(fields)
+    })
 }

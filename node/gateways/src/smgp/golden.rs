@@ -8,11 +8,11 @@ use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use mpss_domain::{LogTime, Msisdn};
 use zeroize::Zeroizing;
 
-use super::link::Identity;
+use super::link::{Identity, clock_lag_ms};
 use super::wire::{Deliver, MessageId, Pdu, bytes_of, parse_frame};
 use crate::sms_link::protocol::{BadLength, Protocol, Request};
 use crate::sms_link::reassembly::Position;
-use crate::smsc_client::{ShortMessage, SmscEvent};
+use crate::smsc_client::{InboundOrigin, ShortMessage, SmscEvent};
 
 macro_rules! vector {
     ($name:literal) => {
@@ -31,6 +31,7 @@ fn identity() -> Identity {
     Identity {
         client_id: "35100123".into(),
         secret: Zeroizing::new("secret".to_owned()),
+        needs_authenticator: true,
         service_id: "MPSS".into(),
         enterprise_code: String::new(),
         validity_s: 86_400,
@@ -97,6 +98,42 @@ fn login_succeeds_only_with_the_gateways_authenticator_for_this_login() {
 }
 
 #[test]
+fn trusted_gateway_needs_only_the_status_of_a_login() {
+    let trusting = Identity { needs_authenticator: false, ..identity() };
+    let constant = *b"authserver\0\0\0\0\0\0";
+    assert!(identity().check_login(&Pdu::LoginResponse(0, constant), MARCH_1).unwrap_err().contains("tls://"));
+    assert_eq!(trusting.check_login(&Pdu::LoginResponse(0, constant), MARCH_1), Ok(()));
+    assert!(trusting.check_login(&Pdu::LoginResponse(21, constant), MARCH_1).is_err());
+}
+
+#[test]
+fn inbound_sms_has_the_id_and_time_that_are_usable() {
+    let origin = |id: MessageId, received_at: &str| match interpreted(Deliver {
+        id,
+        received_at: received_at.into(),
+        ..deliver_of(vector!("deliver"))
+    }) {
+        Request::Delivery(_, Some(SmscEvent::InboundSms { origin, .. })) => origin,
+        _ => panic!("not an inbound SMS"),
+    };
+    let both = InboundOrigin { id: Some(hex::encode(DELIVERY)), received_at: Some(MARCH_1.plus_ms(3_723_000)) };
+    assert_eq!(origin(DELIVERY, "20260301010203"), both);
+    for time in ["", "00000000000000", "260301010203", "2603010102", "20260230010203", "2026-03-01 01:"] {
+        assert_eq!(origin([0; 10], time), InboundOrigin::default(), "{time}");
+    }
+}
+
+#[test]
+fn clock_lag_is_read_from_a_new_id_if_it_is_plausible() {
+    // The id was issued in the first minute of 1 March.
+    let lags = [-60, 0, 481, 1_800].map(|minutes: i64| {
+        clock_lag_ms(DELIVERY, LogTime(MARCH_1.0.saturating_add_signed(minutes * 60_000))) / 60_000
+    });
+    assert_eq!(lags, [0, 0, 480, 0]);
+    assert_eq!(clock_lag_ms([0xff; 10], MARCH_1), 0);
+}
+
+#[test]
 fn submissions_match_the_vectors() {
     let submit = |identity: Identity, coding: u8, text: &str, is_part: bool| {
         let (source, bytes) = ("11888".to_owned(), hex::decode(text).unwrap());
@@ -111,7 +148,7 @@ fn submissions_match_the_vectors() {
 
 #[test]
 fn inbound_sms_is_read_whole_or_as_a_segment() {
-    let Request::Delivery(DELIVERY, Some(SmscEvent::InboundSms { from, text })) =
+    let Request::Delivery(DELIVERY, Some(SmscEvent::InboundSms { from, text, .. })) =
         interpreted(deliver_of(vector!("deliver")))
     else {
         panic!("not an inbound SMS")
@@ -135,6 +172,18 @@ fn report_is_parsed_in_all_vendor_variants() {
         (digits, " sub:001 stat:DELIVRD err:000 Text:", expected(ReceiptStatus::Delivered)),
         (binary.as_slice(), " Submit_date:2603010000 Stat:DELIVRD Err:000", expected(ReceiptStatus::Delivered)),
         (binary.as_slice(), " stat:EXPIRED err:\0\0\0 Text:123", failed("EXPIRED")),
+        (
+            binary.as_slice(),
+            "sSub:001sDlvrd:001sSubmit_Date:2611231200sDone_Date:2611231200sStat:DELIVRDsErr:000sText:",
+            expected(ReceiptStatus::Delivered),
+        ),
+        (
+            binary.as_slice(),
+            " sub=001 dlvrd=001 submit date=2611231200 done date=2611231200 stat=MK:0001 err=001 text=",
+            failed("MK:0001 001"),
+        ),
+        (binary.as_slice(), "00100026112312002611231200FAILED\x00006", failed("FAILED 006")),
+        (binary.as_slice(), " stat:DELETED err:000", failed("DELETED")),
         (binary.as_slice(), " sub:001 text: stat:DELIVRD", None),
         (&binary[..9], "", None),
     ] {

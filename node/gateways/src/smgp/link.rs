@@ -1,6 +1,7 @@
 //! The SMGP client: a session for sending and receiving, and the meaning of its status codes.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::BytesMut;
@@ -30,6 +31,8 @@ pub struct Identity {
     pub client_id: String,
     /// The secret with which both ends authenticate.
     pub secret: Zeroizing<String>,
+    /// Whether a wrong `AuthenticatorServer` fails the login. Several gateways never send the right one.
+    pub needs_authenticator: bool,
     /// `ServiceID` of every message.
     pub service_id: String,
     /// `MsgSrc` of every message; omitted if empty.
@@ -78,6 +81,18 @@ pub fn connect(options: LinkOptions, identity: Identity, env: &Env) -> Arc<dyn S
 /// Returns the time in China as the decimal number `MMDDhhmmss`.
 fn timestamp_of(now: LogTime) -> u32 {
     now.month_to_second_in_china().into_iter().fold(0, |digits, part| digits * 100 + u32::from(part))
+}
+
+/// The largest difference to China time that a gateway in another time zone can have, in ms.
+const CLOCK_LAG_MAX_MS: u64 = 20 * 3_600_000;
+
+/// Returns the time by which the gateway's clock is at least behind `now`, in ms, from an id that it has just issued.
+/// Returns 0 if the id contains no plausible time.
+pub(super) fn clock_lag_ms(id: MessageId, now: LogTime) -> u64 {
+    let [month, day, hour, minute] = [id[3], id[4], id[5], id[6]].map(|bcd| (bcd >> 4) * 10 + (bcd & 0xf));
+    let Some(day) = now.business_day().nearest(month, day).filter(|_| hour < 24 && minute < 60) else { return 0 };
+    let end_of_minute = day.start().plus_ms((u64::from(hour) * 60 + u64::from(minute) + 1) * 60_000);
+    Some(now.ms_since(end_of_minute)).filter(|lag| *lag <= CLOCK_LAG_MAX_MS).unwrap_or(0)
 }
 
 /// Returns the cause of a status that rejects the session, with which no request can succeed.
@@ -149,10 +164,12 @@ impl Protocol for Identity {
         }
         let ours = client_authenticator(&self.client_id, &self.secret, timestamp_of(sent_at));
         let expected = server_authenticator(&ours, &self.secret);
-        if bool::from(expected.as_slice().ct_eq(authenticator.as_slice())) {
+        if !self.needs_authenticator || bool::from(expected.as_slice().ct_eq(authenticator.as_slice())) {
             Ok(())
         } else {
-            Err("the gateway's authenticator is wrong; check smgp.address and smgp.secret".into())
+            Err("the gateway's authenticator is wrong; check smgp.address and smgp.secret, \
+                 or use tls:// or smgp.accepts_any_authenticator"
+                .into())
         }
     }
 
@@ -192,13 +209,22 @@ impl SmscClient for Link<Identity> {
         Some(self.open_window())
     }
 
+    fn clock_lag_ms(&self) -> u64 {
+        self.clock_lag_ms.load(Ordering::Relaxed)
+    }
+
     fn submit(&self, submission: Submission) -> BoxFuture<'_, Result<SubmitResult, ExchangeError>> {
         Box::pin(async move {
             let Submission::Message(message) = submission else {
                 return Ok(SubmitResult::Refused("not segmented".into()));
             };
             let submit = self.protocol.submit(message);
-            submit_result(&self.send_request(move |sequence| bytes_of(sequence, &submit)).await?)
+            let response = self.send_request(move |sequence| bytes_of(sequence, &submit)).await?;
+            // The times in deliveries cannot show the gateway's clock, because they may have waited in its queue.
+            if let Pdu::SubmitResponse(id, status::OK) = response {
+                self.clock_lag_ms.store(clock_lag_ms(id, LogTime(self.clock.real_ms())), Ordering::Relaxed);
+            }
+            submit_result(&response)
         })
     }
 

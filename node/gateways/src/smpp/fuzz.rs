@@ -1,10 +1,9 @@
 //! Fuzzing entry point for the SMPP decoder: no input from an SMSC may cause a panic.
 
 use bytes::BytesMut;
-use rusmpp::Pdu;
 
 use super::receipt::{parse_event, parse_segment};
-use super::wire::{bytes_of, parse_frame};
+use super::wire::{Delivery, bytes_of, parse_frame};
 
 /// Decodes `bytes` as a stream of PDUs. Returns `true` if at least one PDU decoded.
 ///
@@ -17,9 +16,9 @@ pub fn decodes(bytes: &[u8]) -> bool {
     while let Ok(Some(frame)) = parse_frame(&mut received) {
         let Some(pdu) = frame.pdu else { continue };
         decoded = true;
-        if let Some(Pdu::DeliverSm(deliver)) = pdu.pdu() {
-            drop(parse_event(deliver, "86"));
-            drop(parse_segment(deliver, "86"));
+        if let Some(delivery) = pdu.pdu().and_then(Delivery::of) {
+            drop(parse_event(&delivery, "86"));
+            drop(parse_segment(&delivery, "86"));
         }
         let written = bytes_of(&pdu);
         let again = parse_frame(&mut BytesMut::from(written.as_slice()));

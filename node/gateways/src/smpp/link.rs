@@ -7,15 +7,16 @@ use bytes::BytesMut;
 use mpss_domain::sms::receipt::ReceiptStatus;
 use mpss_domain::{LogTime, Msisdn};
 use mpss_runtime::{BoxFuture, Env};
-use rusmpp::pdus::DeliverSmResp;
+use rusmpp::pdus::{DataSmResp, DeliverSmResp};
 use rusmpp::{Command, CommandStatus, Pdu};
 use tokio::sync::watch;
 
-use super::receipt::{parse_event, parse_segment, status_of_state};
-use super::wire::{self, Identity, bytes_of, command};
+use super::receipt::{parse_event, parse_segment};
+use super::wire::{self, Delivery, Identity, bytes_of, command};
 use crate::rail::ExchangeError;
 use crate::sms_link::link::{Link, LinkOptions};
 use crate::sms_link::protocol::{BadLength, Frame, Protocol, Request};
+use crate::sms_link::receipt_text::status_of_state;
 use crate::smsc_client::{CancelResult, InboundEvent, SmscClient, Submission, SubmissionFormat, SubmitResult};
 
 /// Returns a client that stays bound to the SMSC until it is dropped.
@@ -26,7 +27,8 @@ pub fn connect(options: LinkOptions, identity: Identity, env: &Env) -> Arc<dyn S
 
 impl Protocol for Identity {
     type Pdu = Command;
-    type DeliveryId = ();
+    /// The response, which depends on the type of the request.
+    type DeliveryId = Pdu;
 
     fn parse_frame(received: &mut BytesMut) -> Result<Option<Frame<Command>>, BadLength> {
         wire::parse_frame(received)
@@ -55,22 +57,27 @@ impl Protocol for Identity {
         is_session_error(response.status())
     }
 
-    fn request(&self, sequence: u32, pdu: Option<&Command>) -> Request<()> {
+    fn request(&self, sequence: u32, pdu: Option<&Command>) -> Request<Pdu> {
         let reply = |status: CommandStatus, pdu: Pdu| bytes_of(&Command::new(status, sequence, pdu));
-        match pdu.and_then(Command::pdu) {
+        let pdu = pdu.and_then(Command::pdu);
+        if let Some(delivery) = pdu.and_then(Delivery::of) {
+            let is_data = matches!(pdu, Some(Pdu::DataSm(_)));
+            let response = if is_data { DataSmResp::default().into() } else { DeliverSmResp::default().into() };
+            return match parse_segment(&delivery, &self.prefix) {
+                Some(segment) => Request::Segment(response, segment),
+                None => Request::Delivery(response, parse_event(&delivery, &self.prefix)),
+            };
+        }
+        match pdu {
             Some(Pdu::EnquireLink) => Request::Keepalive(reply(CommandStatus::EsmeRok, Pdu::EnquireLinkResp)),
             Some(Pdu::Unbind) => Request::Logout(reply(CommandStatus::EsmeRok, Pdu::UnbindResp)),
-            Some(Pdu::DeliverSm(deliver)) => match parse_segment(deliver, &self.prefix) {
-                Some(segment) => Request::Segment((), segment),
-                None => Request::Delivery((), parse_event(deliver, &self.prefix)),
-            },
             _ => Request::Unusable(Some(reply(CommandStatus::EsmeRinvcmdid, Pdu::GenericNack))),
         }
     }
 
-    fn acknowledgement(sequence: u32, (): (), is_recorded: bool) -> Vec<u8> {
+    fn acknowledgement(sequence: u32, response: Pdu, is_recorded: bool) -> Vec<u8> {
         let status = if is_recorded { CommandStatus::EsmeRok } else { CommandStatus::EsmeRxTAppn };
-        bytes_of(&Command::new(status, sequence, DeliverSmResp::default()))
+        bytes_of(&Command::new(status, sequence, response))
     }
 }
 

@@ -4,8 +4,8 @@
 use std::str::FromStr;
 
 use bytes::BytesMut;
-use rusmpp::pdus::{BindTransceiver, CancelSm, DeliverSm, QuerySm, SubmitSm};
-use rusmpp::tlvs::{MessageSubmissionRequestTlvValue, TlvValue};
+use rusmpp::pdus::{BindTransceiver, CancelSm, QuerySm, SubmitSm};
+use rusmpp::tlvs::{MessageSubmissionRequestTlvValue, Tlv, TlvValue};
 use rusmpp::tokio_codec::CommandCodec;
 use rusmpp::types::{COctetString, EmptyOrFullCOctetString, OctetString};
 use rusmpp::values::{
@@ -19,6 +19,10 @@ use crate::sms_link::reassembly::{Position, split_header};
 use crate::smsc_client::ShortMessage;
 
 const HEADER_BYTES: usize = 16;
+
+/// Command ids.
+const DELIVER_SM: u32 = 0x0005;
+const DATA_SM: u32 = 0x0103;
 
 /// Removes the first complete PDU from `received`. Returns `None` if more bytes are needed.
 ///
@@ -44,9 +48,9 @@ fn repaired(frame: &[u8]) -> Option<BytesMut> {
         0x8000_0009 => Some(framed(head, &[0])),
         // submit_sm_resp: add the message id's missing NUL terminator.
         0x8000_0004 if !body.is_empty() && !body.contains(&0) => Some(framed(head, &[body, &[0]].concat())),
-        // deliver_sm: keep only the optional parameters that decode.
-        0x0000_0005 => {
-            let (mandatory, parameters) = body.split_at_checked(deliver_sm_bytes(body)?)?;
+        // Keep only the optional parameters that decode.
+        command @ (DELIVER_SM | DATA_SM) => {
+            let (mandatory, parameters) = body.split_at_checked(mandatory_bytes(command, body)?)?;
             let readable = |with: &[u8]| decoded(&mut framed(head, &[mandatory, with].concat())).is_some();
             let mut stored = Vec::new();
             for parameter in parameters_of(parameters).filter(|parameter| readable(parameter)) {
@@ -64,8 +68,8 @@ fn framed(head: &[u8], body: &[u8]) -> BytesMut {
     BytesMut::from(&[&length.to_be_bytes(), &head[4..], body].concat()[..])
 }
 
-/// Returns the length of the mandatory fields of a `deliver_sm`.
-fn deliver_sm_bytes(body: &[u8]) -> Option<usize> {
+/// Returns the length of the mandatory fields of a `deliver_sm` or a `data_sm`.
+fn mandatory_bytes(command: u32, body: &[u8]) -> Option<usize> {
     let mut at = 0;
     let text = |at: &mut usize| {
         *at += body.get(*at..)?.iter().position(|byte| *byte == 0)? + 1;
@@ -75,6 +79,9 @@ fn deliver_sm_bytes(body: &[u8]) -> Option<usize> {
     for _ in 0..2 {
         at += 2; // type of number, numbering plan
         text(&mut at)?; // address
+    }
+    if command == DATA_SM {
+        return Some(at + 3); // esm_class, registered_delivery, data_coding
     }
     at += 3; // esm_class, protocol_id, priority_flag
     text(&mut at)?; // schedule_delivery_time
@@ -232,20 +239,51 @@ fn validity(seconds: u64) -> EmptyOrFullCOctetString<17> {
     EmptyOrFullCOctetString::from_str(&relative_time(seconds)).expect("15 digits and a letter")
 }
 
-/// Returns the position that the header of a `deliver_sm` gives, and the user data without that header, from
-/// `short_message` or else `message_payload`.
-pub(super) fn message_of(deliver: &DeliverSm) -> (Option<Position>, Vec<u8>) {
-    let payload_tlv = deliver.tlvs().iter().find_map(|tlv| match tlv.value() {
-        Some(TlvValue::MessagePayload(payload)) => Some(payload.value.as_ref().to_vec()),
-        _ => None,
-    });
-    let bytes = payload_tlv.filter(|_| deliver.short_message().is_empty());
-    let bytes = bytes.unwrap_or_else(|| deliver.short_message().as_ref().to_vec());
-    if u8::from(deliver.esm_class) & 0x40 == 0 {
-        return (None, bytes);
+/// The fields of a `deliver_sm` or a `data_sm`. An SMSC may use either for receipts and inbound SMS.
+pub(super) struct Delivery<'a> {
+    pub(super) source: &'a str,
+    pub(super) destination: &'a str,
+    pub(super) esm_class: u8,
+    pub(super) coding: u8,
+    short_message: &'a [u8],
+    pub(super) tlvs: &'a [Tlv],
+}
+
+impl<'a> Delivery<'a> {
+    /// Returns `None` for any other PDU.
+    pub(super) fn of(pdu: &'a Pdu) -> Option<Self> {
+        match pdu {
+            Pdu::DeliverSm(deliver) => Some(Self {
+                source: deliver.source_addr.as_str(),
+                destination: deliver.destination_addr.as_str(),
+                esm_class: deliver.esm_class.into(),
+                coding: deliver.data_coding.into(),
+                short_message: deliver.short_message().as_ref(),
+                tlvs: deliver.tlvs(),
+            }),
+            Pdu::DataSm(data) => Some(Self {
+                source: data.source_addr.as_str(),
+                destination: data.destination_addr.as_str(),
+                esm_class: data.esm_class.into(),
+                coding: data.data_coding.into(),
+                short_message: &[],
+                tlvs: data.tlvs(),
+            }),
+            _ => None,
+        }
     }
-    let (position, text) = split_header(&bytes);
-    (position, text.to_vec())
+
+    /// Returns the position that the header gives, and the user data without that header, from `short_message` or else
+    /// `message_payload`.
+    pub(super) fn message(&self) -> (Option<Position>, Vec<u8>) {
+        let payload = self.tlvs.iter().find_map(|tlv| match tlv.value() {
+            Some(TlvValue::MessagePayload(payload)) => Some(payload.value.as_ref()),
+            _ => None,
+        });
+        let bytes = payload.filter(|_| self.short_message.is_empty()).unwrap_or(self.short_message);
+        let (position, text) = if self.esm_class & 0x40 == 0 { (None, bytes) } else { split_header(bytes) };
+        (position, text.to_vec())
+    }
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use mpss_runtime::{BoxFuture, Clock, Env};
@@ -26,6 +26,7 @@ use tokio_util::sync::CancellationToken;
 use super::protocol::Protocol;
 use super::reassembly::Reassembler;
 use super::session::Session;
+use crate::connection::{WriteState, within};
 use crate::rail::ExchangeError;
 use crate::smsc_client::InboundEvent;
 use crate::tls::ClientTls;
@@ -57,29 +58,6 @@ pub struct LinkOptions {
     pub reconnect_min: Duration,
     /// Maximum reconnect backoff.
     pub reconnect_max: Duration,
-}
-
-/// State of a PDU, shared by the caller that waits and the task that writes it.
-#[derive(Debug, Default)]
-pub(super) struct WriteState(AtomicU8);
-
-impl WriteState {
-    const QUEUED: u8 = 0;
-    const WRITTEN: u8 = 1;
-    const ABANDONED: u8 = 2;
-
-    /// Marks the PDU as being written. Returns `false` if the caller has abandoned it.
-    pub(super) fn begin(&self) -> bool {
-        self.0.compare_exchange(Self::QUEUED, Self::WRITTEN, Ordering::SeqCst, Ordering::SeqCst).is_ok()
-    }
-
-    /// Abandons the PDU and returns whether it may have been sent. If writing has not started, it never will.
-    fn abandon(&self) -> ExchangeError {
-        match self.0.compare_exchange(Self::QUEUED, Self::ABANDONED, Ordering::SeqCst, Ordering::SeqCst) {
-            Err(Self::WRITTEN) => ExchangeError::Unknown,
-            _ => ExchangeError::NotSent,
-        }
-    }
 }
 
 /// A PDU queued for writing.
@@ -188,7 +166,9 @@ pub(crate) struct Link<P: Protocol> {
     shared: Arc<Shared<P::Pdu>>,
     window: usize,
     response_timeout: Duration,
-    clock: Arc<dyn Clock>,
+    pub(crate) clock: Arc<dyn Clock>,
+    /// The time by which the SMSC's clock is behind, in ms, if its responses show that.
+    pub(crate) clock_lag_ms: AtomicU64,
     inbound: tokio::sync::Mutex<mpsc::UnboundedReceiver<InboundEvent>>,
 }
 
@@ -226,7 +206,7 @@ impl<P: Protocol> Link<P> {
             env.supervisor.restarting_with("SMSC session", Arc::new(session), Session::run).detach();
         }
         let inbound = tokio::sync::Mutex::new(inbound);
-        Self { protocol, shared, window, response_timeout, clock: env.clock.clone(), inbound }
+        Self { protocol, shared, window, response_timeout, clock: env.clock.clone(), clock_lag_ms: 0.into(), inbound }
     }
 
     /// Returns the sum of the windows of the open sessions.
@@ -282,14 +262,5 @@ impl<P: Protocol> Link<P> {
     /// Watches the monotonic time of the first login, or of the latest loss of a session; `None` while none is open.
     pub(crate) fn status(&self) -> watch::Receiver<Option<Duration>> {
         self.shared.connected_since.subscribe()
-    }
-}
-
-/// Runs `work` with a timeout. Returns `None` if it expires.
-pub(super) async fn within<R>(clock: &dyn Clock, timeout: Duration, work: impl Future<Output = R>) -> Option<R> {
-    tokio::select! {
-        biased;
-        result = work => Some(result),
-        () = clock.sleep(timeout) => None,
     }
 }

@@ -5,6 +5,7 @@ pub(crate) mod inbound_text;
 pub mod link;
 pub mod protocol;
 pub(crate) mod reassembly;
+pub(crate) mod receipt_text;
 pub mod segmentation;
 mod session;
 

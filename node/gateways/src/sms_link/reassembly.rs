@@ -8,7 +8,7 @@ use mpss_domain::sms::PARTS_MAX;
 use zeroize::Zeroizing;
 
 use super::inbound_text;
-use crate::smsc_client::SmscEvent;
+use crate::smsc_client::{InboundOrigin, SmscEvent};
 
 /// Time for which the segments of an SMS are kept, from the first to arrive, and again whenever it is returned.
 const LIFETIME: Duration = Duration::from_secs(120);
@@ -60,11 +60,15 @@ pub(crate) struct Segment {
     pub(crate) coding: u8,
     /// The text without a header; may contain a password.
     pub(crate) bytes: Zeroizing<Vec<u8>>,
+    pub(crate) origin: InboundOrigin,
 }
 
 /// The segments of one SMS.
+#[derive(Default)]
 struct Message {
     since: Duration,
+    /// That of the first segment, so that it does not depend on the order of arrival.
+    origin: InboundOrigin,
     segments: BTreeMap<u8, Zeroizing<Vec<u8>>>,
     /// The number of the segment that completed the SMS.
     completed_by: Option<u8>,
@@ -78,7 +82,7 @@ impl Reassembler {
     /// Stores a segment, and returns the SMS if this segment completes it. A redelivery of that segment returns the SMS
     /// again, because it may not have been recorded. An SMS of more than [`PARTS_MAX`] segments is dropped.
     pub(crate) fn add(&mut self, segment: Segment, now: Duration) -> Option<SmscEvent> {
-        let Segment { from, position: Position { reference, total, number }, coding, bytes } = segment;
+        let Segment { from, position: Position { reference, total, number }, coding, bytes, origin } = segment;
         if total > PARTS_MAX {
             return None;
         }
@@ -92,8 +96,10 @@ impl Reassembler {
             let oldest = *self.0.iter().min_by_key(|(_, message)| message.since)?.0;
             self.0.remove(&oldest);
         }
-        let message =
-            self.0.entry(key).or_insert(Message { since: now, segments: BTreeMap::new(), completed_by: None });
+        let message = self.0.entry(key).or_insert(Message { since: now, ..Message::default() });
+        if number == 1 {
+            message.origin = origin;
+        }
         message.segments.insert(number, bytes);
         if message.segments.len() < usize::from(total) || *message.completed_by.get_or_insert(number) != number {
             return None;
@@ -103,7 +109,11 @@ impl Reassembler {
         // A character may span two segments, so the bytes are joined before they are decoded.
         let segments: Vec<&[u8]> = message.segments.values().map(|bytes| bytes.as_slice()).collect();
         let joined = Zeroizing::new(segments.concat());
-        Some(SmscEvent::InboundSms { from, text: inbound_text::decode(coding, &joined) })
+        Some(SmscEvent::InboundSms {
+            from,
+            text: inbound_text::decode(coding, &joined),
+            origin: message.origin.clone(),
+        })
     }
 }
 
@@ -116,9 +126,13 @@ mod tests {
     fn add(reassembler: &mut Reassembler, last: u64, number: u8, bytes: &[u8], at_ms: u64) -> Option<String> {
         let from = Msisdn::new(18_900_000_000 + last).expect("a number");
         let position = Position::new(7, 2, number).expect("a position");
-        let segment = Segment { from, position, coding: coding::GBK, bytes: Zeroizing::new(bytes.to_vec()) };
+        let origin = InboundOrigin { id: Some(number.to_string()), received_at: None };
+        let segment = Segment { from, position, coding: coding::GBK, bytes: Zeroizing::new(bytes.to_vec()), origin };
         match reassembler.add(segment, Duration::from_millis(at_ms))? {
-            SmscEvent::InboundSms { text, .. } => Some(text.as_str().to_owned()),
+            SmscEvent::InboundSms { text, origin, .. } => {
+                assert_eq!(origin.id.as_deref(), Some("1"), "the id is that of the first segment in any order");
+                Some(text.as_str().to_owned())
+            }
             other => panic!("{other:?}"),
         }
     }

@@ -259,6 +259,7 @@ async fn fixture_with(dialect: &'static Dialect, binds: usize) -> Fixture {
         let identity = smgp::link::Identity {
             client_id: "35100123".into(),
             secret: Zeroizing::new(SECRET.to_owned()),
+            needs_authenticator: true,
             service_id: "MPSS".into(),
             enterprise_code: String::new(),
             validity_s: 0,
@@ -294,7 +295,7 @@ impl Fixture {
     /// Returns the text of the next inbound SMS, and acknowledges it as recorded or not.
     async fn inbound_text(&self, is_recorded: bool) -> String {
         let inbound = self.link.next().await;
-        let SmscEvent::InboundSms { from, text } = inbound.event else { panic!("a receipt") };
+        let SmscEvent::InboundSms { from, text, .. } = inbound.event else { panic!("a receipt") };
         assert_eq!(from, to());
         if is_recorded {
             inbound.acknowledge.done();
@@ -456,6 +457,33 @@ async fn segments_without_a_header_are_reassembled_by_their_parameters(fixture: 
         smsc.deliver(number.into(), 0, text.as_bytes(), &parameters).await;
     }
     assert_eq!(fixture.inbound_text(true).await, "DJ 739164");
+}
+
+#[tokio::test(start_paused = true)]
+async fn data_sm_carries_receipts_and_inbound_sms() {
+    const DATA_SM: u32 = 0x103;
+    let fixture = fixture(&SMPP).await;
+    let mut smsc = fixture.open().await;
+    let body = |esm_class: u8, parameters: &[u8]| {
+        [&b"\x00\x01\x018618900000001\x00\x00\x0111888\x00"[..], &[esm_class, 0, 1], parameters].concat()
+    };
+    // receipted_message_id and message_state; a message_payload with the text, and a truncated network_error_code.
+    for parameters in [&b"\0\x1e\0\x03a1\0\x04\x27\0\x01\x02"[..], b"\x04\x24\0\x12id:a1 stat:DELIVRD\x04\x23\0\x01\0"]
+    {
+        smsc.send(DATA_SM, 0, 5, &body(4, parameters)).await;
+        let inbound = fixture.link.next().await;
+        let SmscEvent::Receipt(receipt) = inbound.event else { panic!("an inbound SMS") };
+        assert_eq!((receipt.message.as_str(), receipt.status), ("a1", ReceiptStatus::Delivered));
+        inbound.acknowledge.done();
+        assert_eq!(smsc.expect(DATA_SM | RESPONSE).await.status, 0);
+    }
+    let payload = b"\x04\x24\0\x02YE";
+    smsc.send(DATA_SM, 0, 6, &body(0, payload)).await;
+    assert_eq!(fixture.inbound_text(false).await, "YE");
+    assert_eq!(smsc.expect(DATA_SM | RESPONSE).await.status, SMPP.redeliver);
+    smsc.deliver(7, 0, b"", payload).await;
+    assert_eq!(fixture.inbound_text(true).await, "YE");
+    assert_eq!(smsc.acknowledgement().await, (7, 0));
 }
 
 async fn keepalive_timeout_reconnects(fixture: Fixture) {

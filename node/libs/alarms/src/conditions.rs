@@ -6,7 +6,7 @@ use mpss_domain::LogTime;
 use mpss_domain::alarms::AlarmCode::*;
 use mpss_domain::alarms::{Alarm, AlarmCode, Severity};
 
-use crate::{MemoryHealth, NodeHealth, Timing};
+use crate::{MemoryHealth, NodeHealth, SmsHealth, Timing};
 
 const LAG_ENTRIES_MAX: u64 = 10_000;
 const LAG_MAX_S: u32 = 30;
@@ -18,6 +18,10 @@ const SYNC_P99_MAX_MS: u64 = 50;
 const CLOCK_OFFSET_MAX_MS: u64 = 1_000;
 /// Minimum number of calls from which the share without a response means anything.
 const CALLS_MIN: u64 = 4;
+/// Minimum number of failed SMS from which their share means anything.
+const SMS_FAILURES_MIN: u64 = 10;
+/// Share of failed SMS that switched-off phones do not explain.
+const SMS_FAILED_PERCENT_MIN: u64 = 25;
 const BACKLOG_MINOR_S: u32 = 300;
 const BACKLOG_MAJOR_S: u32 = 3_600;
 
@@ -140,12 +144,18 @@ impl Conditions<'_> {
                 Some(false) if link.name.starts_with("bank") => {
                     self.add(BankLinkDown, &object, format!("not signed on since {since}"));
                 }
+                Some(false) if link.name == "ocs" => self.add(OcsLinkDown, &object, format!("down since {since}")),
                 Some(false) if link.name == "smsc" => self.add(SmscLinkDown, &object, format!("down since {since}")),
                 _ => {}
             }
             if link.calls >= CALLS_MIN && link.unanswered * 2 >= link.calls {
                 self.add(RailTimeouts, &object, format!("{} of {} calls got no response", link.unanswered, link.calls));
             }
+        }
+        let SmsHealth { delivered, failed, reason } = &health.sms;
+        if *failed >= SMS_FAILURES_MIN && failed * 100 >= (delivered + failed) * SMS_FAILED_PERCENT_MIN {
+            let latest = reason.as_ref().map(|reason| format!(", the latest with {reason}")).unwrap_or_default();
+            self.add(SmsFailing, "link:smsc", format!("{failed} of {} SMS failed{latest}", delivered + failed));
         }
         for link in health.provinces.iter().filter(|link| link.is_up == Some(false)) {
             let about = format!("no response since {}", LogTime(link.since_ms));

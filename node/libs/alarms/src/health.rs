@@ -54,8 +54,21 @@ pub struct NodeHealth {
     pub requests: u64,
     /// Number of those that were rejected because of overload.
     pub requests_shed: u64,
+    /// The delivery of SMS.
+    pub sms: SmsHealth,
     /// The supervision tree, by branch and name.
     pub tasks: Vec<TaskHealth>,
+}
+
+/// The SMS that were delivered or have failed in the last ten minutes. An SMSC without receipts reports neither.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct SmsHealth {
+    /// Number of SMS that were delivered.
+    pub delivered: u64,
+    /// Number of SMS that the SMSC has refused, or reported as failed.
+    pub failed: u64,
+    /// The SMSC's reason for the latest failure; null if there is no recent one.
+    pub reason: Option<String>,
 }
 
 /// The tasks of a node that have one name.
@@ -162,9 +175,9 @@ pub struct QueueHealth {
 /// The link to an external system or another province.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct LinkHealth {
-    /// `bank`, `bank_NAME`, `smsc`, `ismp`, `upp`, `recharge`, or the code of a province.
+    /// `bank`, `bank_NAME`, `smsc`, `ismp`, `ocs`, `upp`, `recharge`, or the code of a province.
     pub name: String,
-    /// Whether it works; null if this node has not used it. Only the leader uses an external system other than a bank.
+    /// Whether it works; null if this node has not used it. Followers are connected only to banks and the OCS.
     pub is_up: Option<bool>,
     /// Time since which it has been in this state.
     pub since_ms: u64,

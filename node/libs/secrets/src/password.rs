@@ -184,10 +184,9 @@ impl PasswordChecker {
     }
 
     /// Returns a digest that identifies an inbound SMS. The text may contain a password, so the digest is keyed with
-    /// the pepper to prevent brute force.
+    /// the pepper to prevent brute force: the oldest, so that a redelivery during a rotation has the same digest.
     pub fn inbound_sms_digest(&self, from: Msisdn, text: &str) -> InboundDigest {
-        let (_, pepper) = self.newest();
-        let mut mac = pepper.clone();
+        let mut mac = self.peppers[0].1.clone();
         mac.update(INBOUND_SMS_DOMAIN);
         mac.update(from.to_string().as_bytes());
         mac.update(text.as_bytes());

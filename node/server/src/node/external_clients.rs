@@ -10,6 +10,9 @@ use mpss_gateways::bank::link::{BankLinkOptions, TcpBankLink};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
 use mpss_gateways::bank::webhooks::HttpBankWebhooks;
 use mpss_gateways::bank::wire::Wire;
+use mpss_gateways::diameter::link::{DiameterLinkOptions, TcpDiameterLink};
+use mpss_gateways::diameter::rail::{OcsOptions, OcsRail};
+use mpss_gateways::diameter::request::Dialect;
 use mpss_gateways::identity::HttpIdentity;
 use mpss_gateways::isag_sms::{IsagSms, IsagSmsOptions};
 use mpss_gateways::ismp::{HttpIsmp, IsmpRail};
@@ -68,6 +71,11 @@ fn rails(settings: &Settings, env: &Env, tls: &PartnerTls) -> Result<Rails, Node
     if !rails.ismp_url.is_empty() {
         let http = HttpIsmp::new(&rails.ismp_url, &tls.of(Partner::Ismp)).map_err(StartupError::no_client)?;
         configured.ismp = Some(Arc::new(IsmpRail::new(Arc::new(http))));
+    }
+    if settings.ocs.is_used() {
+        let link = TcpDiameterLink::spawn(DiameterLinkOptions::of(settings, tls.of(Partner::Ocs)), env);
+        let options = OcsOptions { dialect: Dialect::of(settings), clock: env.clock.clone() };
+        configured.ocs = Some(Arc::new(OcsRail::new(Arc::new(link), options)));
     }
     if let (false, Some(cipher)) = (settings.recharge.url.is_empty(), CardCipher::of(settings)) {
         let http =
@@ -181,6 +189,7 @@ fn smsc_of(settings: &Settings, tls: &PartnerTls) -> Result<Option<SmscConnector
         let identity = smgp::link::Identity {
             client_id: settings.smgp.client_id.clone(),
             secret: settings.smgp.secret(),
+            needs_authenticator: settings.smgp.needs_authenticator(),
             service_id: settings.smgp.service_id.clone(),
             enterprise_code: settings.smgp.enterprise_code.clone(),
             validity_s: link.validity_s,

@@ -168,6 +168,7 @@ async fn long_sms_reaches_the_handset_with_receipts_over_smpp_and_smgp() {
             let identity = mpss_gateways::smgp::link::Identity {
                 client_id: "35100123".into(),
                 secret: "secret".to_owned().into(),
+                needs_authenticator: true,
                 service_id: String::new(),
                 enterprise_code: String::new(),
                 validity_s: 0,

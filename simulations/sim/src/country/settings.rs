@@ -44,6 +44,7 @@ pub(super) fn of(country: &Country, name: &str, machine: &Machine) -> Settings {
     line(format!("password_encryption.keys.1 = \"{:02x}{}\"", machine.province.code(), "4d".repeat(31)));
     line(format!("accounting.sign_key = \"{:02x}{}\"", machine.province.code(), "7e".repeat(31)));
     line("audit.checkpoint_ms = 15000".to_owned());
+    line(format!("outbox.sms_signature = \"{}\"", crate::external::SMS_SIGNATURE));
     line(format!("vault.key = \"{}\"", hex(&VAULT_KEY)));
     line(format!("rails.ismp_inbound_key = \"{}\"", hex(&ISMP_KEY)));
     if country.plan().upp_accounts.contains(&machine.province) {

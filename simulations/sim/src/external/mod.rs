@@ -2,6 +2,7 @@
 //! them: latency, loss and duplication in virtual time, drawn from the run's seed.
 
 mod link;
+pub(crate) mod ocs;
 mod rails;
 mod recorder;
 mod smsc;
@@ -12,6 +13,7 @@ pub use link::{Link, LinkFaults};
 pub(crate) use rails::{BANK_KEY, ISMP_KEY, VAULT_KEY};
 pub use rails::{Peer, SimRails, token_of};
 pub(crate) use recorder::{Recorder, host};
+pub(crate) use smsc::SMS_SIGNATURE;
 pub use smsc::SimSmsc;
 pub use sps::SimSps;
 pub(crate) use upp::UPP_KEY;

@@ -10,7 +10,8 @@ use mpss_gateways::NoResponse;
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::smsc::{OutboundSms, SmsGateway};
 use mpss_gateways::smsc_client::{
-    CancelResult, InboundEvent, SmscClient, SmscConnector, SmscEvent, Submission, SubmissionFormat, SubmitResult,
+    CancelResult, InboundEvent, InboundOrigin, SmscClient, SmscConnector, SmscEvent, Submission, SubmissionFormat,
+    SubmitResult,
 };
 use mpss_partners::sms::{self, SmsSimulator, SmscAccount};
 use mpss_runtime::{BoxFuture, Env};
@@ -21,6 +22,9 @@ use super::link::{Link, LinkFaults, TIMEOUT};
 use super::recorder::{Recorder, host};
 use crate::oracle::{Monitor, Observation};
 use crate::world::SeededRandom;
+
+/// The signature with which every simulated province begins its SMS.
+pub(crate) const SMS_SIGNATURE: &str = "【模拟支付】";
 
 /// Maximum latency of a request without faults, in ms.
 const LATENCY_MAX_MS: u64 = 20;
@@ -62,7 +66,7 @@ impl SimSmsc {
     /// Queues an SMS from a handset for the SMPP sessions of `province`. Returns `false` if the province uses HTTP.
     pub(crate) fn queue_inbound(&self, province: ProvinceId, from: Msisdn, text: &str) -> bool {
         let Some(account) = self.accounts.lock().get(&province).cloned() else { return false };
-        account.push(SmscEvent::InboundSms { from, text: text.to_owned().into() });
+        account.push(SmscEvent::InboundSms { from, text: text.to_owned().into(), origin: InboundOrigin::default() });
         true
     }
 

@@ -6,6 +6,7 @@ use mpss_domain::{Effect, EffectId, Msisdn, ProvinceId};
 use mpss_gateways::sp::WebhookKind;
 
 use super::{Observation, Property};
+use crate::external::SMS_SIGNATURE;
 
 #[derive(Default)]
 pub(super) struct AfterCommit {
@@ -35,7 +36,7 @@ impl Property for AfterCommit {
                     match &row.effect {
                         Effect::Sms { to, language, content } => {
                             self.sms_ids.insert(format!("{province}-{}", row.id.0));
-                            self.contents.insert((*to, content.render(*language)));
+                            self.contents.insert((*to, content.render_signed(*language, SMS_SIGNATURE)));
                         }
                         Effect::DeliveryWebhook { order, .. } => drop(self.deliveries.insert(order.to_string())),
                         Effect::CancelWebhook { order, .. } => drop(self.cancellations.insert(order.to_string())),

@@ -9,6 +9,7 @@ use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
 use mpss_domain::{Command, Effect, EffectId, Msisdn, ProvinceId, SmsContent};
 
 use super::{FinalState, Observation, Property, captured_amount};
+use crate::external::SMS_SIGNATURE;
 
 #[derive(Default)]
 pub(super) struct SmsDelivery {
@@ -154,7 +155,8 @@ impl Property for SmsDelivery {
                 if (is_reset || !is_unrelated) && !is_lock_without_account && !is_repeated_closing {
                     *owed.entry(*to).or_default() -= 1;
                 }
-                self.queued.insert(format!("{province}-{}", row.id.0), (*to, content.render(*language)));
+                self.queued
+                    .insert(format!("{province}-{}", row.id.0), (*to, content.render_signed(*language, SMS_SIGNATURE)));
             }
         }
         let violations = owed.into_iter().filter(|(_, owed)| *owed != 0);

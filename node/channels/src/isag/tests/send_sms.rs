@@ -71,7 +71,7 @@ async fn sms_is_sent_once_per_number_with_the_sp_name() {
     let to = [one.as_str(), &two, &one];
     let identifier = fixture.sends("T-1", &to, "商品 &lt;已到&gt;").await;
     let sent = fixture.waiting();
-    let expected = format!("【移动支付】{name}：商品 <已到>");
+    let expected = format!("{name}：商品 <已到>");
     assert_eq!(
         sent.iter().map(|(_, to, content)| (*to, content.as_str())).collect::<Vec<_>>(),
         [(local(1), expected.as_str()), (local(2), expected.as_str())]

@@ -180,6 +180,18 @@ async fn inbound_sms_is_applied_once_per_transaction_id() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn command_is_refused_if_its_time_is_readable_and_old() {
+    let fixture = open_with_isag_sms().await;
+    for (time, is_stale) in [("2021-03-01T08:00:00Z", true), ("2021-03-01T08:00:00", true), ("yesterday", false)] {
+        let parts = inbound(&local(1).to_string(), "JD 739164");
+        let parts = parts.replace("</l:message>", &format!("<dateTime>{time}</dateTime></l:message>"));
+        fixture.notify("notifySmsReception", &header(PLATFORM_NUMBER, PLATFORM_SECRET, time), &parts).await;
+        let reply = fixture.node.context.replica.read(|state| format!("{:?}", state.effects_from(EffectId(0)).last()));
+        assert_eq!(reply.contains("Stale(Unfreeze)"), is_stale, "{time}: {reply}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn notification_requires_isag_authentication_and_configuration() {
     let fixture = open_with_isag_sms().await;
     let before = fixture.count();

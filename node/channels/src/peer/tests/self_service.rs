@@ -42,6 +42,10 @@ async fn forwarded_sms_runs_once_and_its_result_goes_only_to_the_phone() {
     peer.node.advance_time(600_000).await;
     assert_eq!(peer.forward_sms(local(1), &transfer, Some("1")).await["replayed"], true);
     assert_eq!(peer.balance(), 700);
+    let mut stale = json!({ "received_in": "51", "from": local(1).to_string(), "text": transfer, "request_id": "2" });
+    stale["received_at"] = json!({ "stamp": 1_700_000_000_000_u64, "is_stale": true });
+    assert_eq!(peer.post_from(51, SMS_PATH, &stale).await.0, 200);
+    assert!(format!("{:?}", peer.sms_to(local(1)).last()).contains("Stale(Pay)"));
 
     for text in ["YE", "ZF 18900000002 3 591837"] {
         let before = peer.sms_to(local(1)).len();

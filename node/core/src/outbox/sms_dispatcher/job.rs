@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use mpss_domain::sms::{PartStatus, PartUpdate, SmsStatus, SmsUpdate, reference_of};
-use mpss_domain::{Effect, EffectId, EffectRow, Msisdn, ProvinceId, State};
+use mpss_domain::{Effect, EffectId, EffectRow, Msisdn, State};
 use mpss_gateways::rail::ExchangeError;
 use mpss_gateways::sms_link::segmentation::{Alphabet, Segments, segment};
 use mpss_gateways::smsc_client::{ShortMessage, Submission, SubmissionFormat, SubmitResult, WholeSms, message_name};
@@ -12,6 +12,7 @@ use mpss_gateways::smsc_client::{ShortMessage, Submission, SubmissionFormat, Sub
 use super::submitter::Response;
 use super::{DOUBTS_MAX, DispatcherState, PendingReceipt};
 use crate::actors::tasks::Task;
+use crate::context::Context;
 
 /// Maximum number of turns in one read of the state. A read blocks `apply`.
 const TURNS_PER_READ_MAX: usize = 256;
@@ -87,13 +88,13 @@ pub(super) enum MessageParts {
 }
 
 impl MessageParts {
-    fn of(row: &EffectRow, format: SubmissionFormat, alphabet: Alphabet, province: ProvinceId) -> Option<Self> {
+    fn of(row: &EffectRow, format: SubmissionFormat, alphabet: Alphabet, context: &Context) -> Option<Self> {
         let Effect::Sms { to, language, content } = &row.effect else { return None };
-        let text = content.render(*language);
+        let text = content.render_signed(*language, &context.settings.outbox.sms_signature);
         Some(match format {
             SubmissionFormat::Segments => Self::Split(segment(&text, alphabet, row.id.0.to_le_bytes()[0])),
             SubmissionFormat::WholeSms { .. } => {
-                Self::Whole(WholeSms { to: *to, text, name: message_name(province, row.at, row.id) })
+                Self::Whole(WholeSms { to: *to, text, name: message_name(context.province, row.at, row.id) })
             }
         })
     }
@@ -189,8 +190,7 @@ impl DispatcherState {
         let marked = state.submitted_part(to).map(|(id, _)| id).filter(|id| state.effect(*id).is_some());
         let Some(sms) = marked.or_else(|| self.backlog.oldest(to)) else { return false };
         let row = state.effect(sms);
-        let Some(parts) = row.and_then(|row| MessageParts::of(row, self.format, self.alphabet, self.context.province))
-        else {
+        let Some(parts) = row.and_then(|row| MessageParts::of(row, self.format, self.alphabet, &self.context)) else {
             self.backlog.remove(to, sms);
             if self.backlog.oldest(to).is_some() {
                 self.backlog.queue_first(to);

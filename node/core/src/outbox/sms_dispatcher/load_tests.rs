@@ -176,7 +176,7 @@ async fn reply_overtakes_a_backlog_together_with_the_earlier_sms_of_its_recipien
     fixture.smsc.connected.send_replace(None);
     let _actors = fixture.actors().await;
     let account = &fixture.smsc.account;
-    account.push(SmscEvent::InboundSms { from: to, text: Zeroizing::new("YE".into()) });
+    account.push(SmscEvent::InboundSms { from: to, text: Zeroizing::new("YE".into()), origin: Default::default() });
     eventually("the reply is queued", || account.state.lock().acknowledgements == [true]).await;
     fixture.smsc.connected.send_replace(Some(Duration::ZERO));
     let both = |state: &State| {

@@ -36,7 +36,7 @@ use crate::actors::tasks::{CompletionGuard, Task, Timer};
 use crate::actors::wakeup::Wakeup;
 use crate::caller::{AuthMethod, Caller, CallerIdentity, CallerRequest};
 use crate::context::Context;
-use crate::sms::SmsCommands;
+use crate::sms::{InboundSms, SmsCommands};
 
 mod backlog;
 mod in_doubt;
@@ -413,15 +413,18 @@ impl DispatcherState {
         match event {
             SmscEvent::Receipt(receipt) => self.receipts.push_back((receipt, Some(acknowledge))),
             SmscEvent::InboundSms { .. } if self.inbound_tasks.len() >= INBOUND_MAX => acknowledge.later(),
-            SmscEvent::InboundSms { from, text } => {
+            SmscEvent::InboundSms { from, text, origin } => {
                 self.last_inbound_id += 1;
                 let number = self.last_inbound_id;
                 let report = CompletionGuard::new(myself.clone(), DispatcherMessage::InboundDone(number));
                 // This node authenticated itself when it connected. The SMSC presents no credential for a message.
-                let by_smpp = CallerRequest::without_id(Caller::new(CallerIdentity::Smsc, AuthMethod::Unauthenticated));
+                let caller = Caller::new(CallerIdentity::Smsc, AuthMethod::Unauthenticated);
                 let handler = self.inbound_handler.clone();
+                let received_at = origin.received_at.map(|stamp| handler.received_at(stamp, self.smsc.clock_lag_ms()));
                 let work = async move {
-                    if handler.receive(by_smpp, from, &text).await.is_ok() {
+                    let sms = InboundSms { from, text: &text, received_at };
+                    let id = handler.request_id(origin.id.as_deref(), sms);
+                    if handler.receive(CallerRequest { caller, id }, sms).await.is_ok() {
                         acknowledge.done();
                     } else {
                         acknowledge.later();

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use mpss_domain::sms::SmsStatus;
 use mpss_domain::sms::receipt::{Receipt, ReceiptStatus};
 use mpss_domain::{Command, Effect, EffectId, Money, State, command};
-use mpss_gateways::smsc_client::{SmscEvent, Submission, SubmissionFormat, parse_message_name};
+use mpss_gateways::smsc_client::{InboundOrigin, SmscEvent, Submission, SubmissionFormat, parse_message_name};
 use mpss_partners::sms::{Message, SmscAccount, SubmitFault};
 use zeroize::Zeroizing;
 
@@ -214,7 +214,11 @@ async fn overdue_receipt_triggers_a_status_query() {
 async fn inbound_sms_is_acknowledged_after_processing() {
     let fixture = Fixture::with(0, &[]).await;
     let _actors = fixture.actors().await;
-    fixture.smsc.push(SmscEvent::InboundSms { from: local(7), text: Zeroizing::new("KT 739164".into()) });
+    fixture.smsc.push(SmscEvent::InboundSms {
+        from: local(7),
+        text: Zeroizing::new("KT 739164".into()),
+        origin: InboundOrigin::default(),
+    });
     eventually("it is acknowledged", || fixture.smsc.state.lock().acknowledgements == [true]).await;
     let has_reply = |state: &State| {
         let is_queued = state.effects_from(EffectId(0)).any(|row| matches!(row.effect, Effect::Sms { .. }));
@@ -222,6 +226,24 @@ async fn inbound_sms_is_acknowledged_after_processing() {
     };
     assert!(fixture.node.context.replica.read(has_reply));
     fixture.wait_for_status(7, SmsStatus::Sent).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn transfer_with_a_known_id_is_not_paid_again_by_any_later_dispatcher() {
+    let fixture = Fixture::with(1, &[]).await;
+    let wallet = fixture.node.open(local(2), Money::yuan(100)).await;
+    let now = mpss_domain::LogTime(fixture.node.context.env.clock.real_ms());
+    let origin = InboundOrigin { id: Some("02006103010000000021".into()), received_at: Some(now) };
+    for (count, pause_ms) in (1..).zip([0, 130_000, 30 * 3_600_000]) {
+        fixture.node.advance_time(pause_ms).await;
+        let text = Zeroizing::new(format!("ZF {} 10 739164", local(1)));
+        let actors = fixture.actors().await;
+        fixture.smsc.push(SmscEvent::InboundSms { from: local(2), text, origin: origin.clone() });
+        eventually("it is acknowledged", || fixture.smsc.state.lock().acknowledgements == vec![true; count]).await;
+        let balance = fixture.node.context.replica.read(|state| state.account(wallet).unwrap().available);
+        assert_eq!(balance, Money::yuan(90), "after {pause_ms} ms");
+        drop(actors);
+    }
 }
 
 /// An SMSC that accepts unsplit messages and deduplicates them by name.

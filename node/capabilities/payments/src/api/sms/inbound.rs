@@ -6,11 +6,11 @@ use mpss_api::access::credential::Credential;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_domain::Msisdn;
+use mpss_core::sms::InboundSms;
 use mpss_http::validation::field;
 use mpss_http::validation::json::Secret;
 use mpss_http::{ErrorCode, Problem, response};
-use mpss_values::{InboundSmsStatus, Input, PhoneNumber};
+use mpss_values::{InboundSmsStatus, Input, PhoneNumber, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -32,6 +32,10 @@ pub(crate) struct InboundSmsRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, example = "YE")]
     text: Secret<'a>,
+    /// The time at which the SMSC received the message (RFC 3339). If it is over ten minutes ago, a command that would
+    /// change something is refused by SMS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    received_at: Option<Input<Timestamp>>,
 }
 
 /// The acknowledgement of an inbound SMS.
@@ -57,17 +61,18 @@ pub(crate) async fn receive(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let key = call.key()?;
     let input: InboundSmsRequest<'_> = call.json()?;
     // Networks format numbers in various ways.
-    let from = input.from.as_str();
-    let from = Msisdn::parse_lenient(from).map_or_else(|| field::msisdn("from", from), Ok)?;
+    let from = field::lenient_msisdn("from", input.from.as_str())?;
     let text = input.text.reveal();
     if text.chars().count() > MESSAGE_CHARS_MAX {
         return Err(Problem::field(ErrorCode::InvalidText, "text", format!("up to {MESSAGE_CHARS_MAX} characters")));
     }
+    let stamp = field::optional("received_at", &input.received_at)?;
+    let received_at = stamp.map(|stamp| api.sms_commands.received_at(stamp, 0));
     api.admit(call.source(), from.number())?;
     // A signature outlives the detection of duplicates by their text, so the signed key must identify the message too.
     let digest = api.context.password_verifier.inbound_sms_digest(from, text);
     let request = call.request(key.in_namespace(&digest.0.to_string()), &());
-    let reply = api.sms_commands.receive(request, from, text).await?;
+    let reply = api.sms_commands.receive(request, InboundSms { from, text, received_at }).await?;
     Ok(response::changed(
         StatusCode::OK,
         &InboundSmsResponse { status: InboundSmsStatus::Received, log_index: reply.index },

@@ -1,7 +1,7 @@
 //! Members, member files, corporate products, `TC`, and the ISMP's question before a line changes.
 
 use mpss_core::caller::CallerRequest;
-use mpss_core::sms::SmsCommands;
+use mpss_core::sms::{InboundSms, SmsCommands};
 use mpss_domain::base::billed_number::BilledNumber;
 use mpss_domain::{Effect, EffectId};
 use mpss_partners::faults::FaultProfile;
@@ -25,7 +25,10 @@ fn cover(company: &Company, msisdn: Msisdn) -> TestRequest {
 /// Sends an SMS from a number without an account. It arrives in another province.
 async fn send_sms(here: &CorporateFixture, from: Msisdn, text: &str) {
     let request = CallerRequest::without_id(Caller::ANONYMOUS);
-    SmsCommands::new(here.api.node.context.clone()).receive_forwarded(request, sichuan(), from, text).await.unwrap();
+    SmsCommands::new(here.api.node.context.clone())
+        .receive_forwarded(request, sichuan(), InboundSms::new(from, text))
+        .await
+        .unwrap();
 }
 
 /// Returns the line number, code and field of each refused line, and the totals.
@@ -109,6 +112,21 @@ async fn file_with_twelve_errors_has_988_members_and_the_same_answer_again() {
     for query in [format!("msisdn={}", local(2_004)), format!("payer_id={theirs}")] {
         assert_eq!(list(&query).await["members"], json!([]), "{query}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn file_from_a_spreadsheet_is_read_and_a_short_number_is_refused() {
+    let here = CorporateFixture::open().await;
+    let csv = "msisdn,rule,amount,items\n1890000011.0,full,,\n18900000105.0,full,,\n'18900000106,fixed,¥50.00,\n\
+               18900000107,by_item,,voice：15元\n1.89E+10,full,,\n\x1a";
+    let file = upload(&here.ours.path(&format!("/member-files?payer_id={}", here.ours.payer)), csv);
+    let (errors, counts) = refused(&here.as_admin(file).await);
+    assert_eq!(errors, ["2 invalid_msisdn msisdn", "6 invalid_text line"]);
+    assert_eq!(counts["accepted"], 3);
+    let page = here.as_admin(TestRequest::get(here.ours.path("/members"))).await.is(200).json();
+    assert_eq!(numbers(&page), ["18900000105", "18900000106", "18900000107"]);
+    assert_eq!(page["members"][1]["amount"], "50.00");
+    assert_eq!(page["members"][2]["items"], json!([{"item": "voice", "cap": "15.00"}]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,6 +1,6 @@
 //! Top-up by recharge card, through the public API, the call driver and a simulated platform.
 
-use mpss_core::sms::SmsCommands;
+use mpss_core::sms::{InboundSms, SmsCommands};
 use mpss_core::supervision::Tree;
 use mpss_domain::{Effect, EffectId};
 use mpss_gateways::recharge::RechargeRail;
@@ -246,7 +246,7 @@ async fn top_up_of_another_number_by_sms_does_not_reveal_its_account() {
     node.open(local(1), Money::ZERO).await;
     let (commands, sender) = (SmsCommands::new(node.context.clone()), local(3));
     for (payee, expected) in [(local(1), 0), (local(2), 0), (sender, 1)] {
-        commands.receive(node.request(), sender, &format!("CZ {payee} {PIN}")).await.unwrap();
+        commands.receive(node.request(), InboundSms::new(sender, &format!("CZ {payee} {PIN}"))).await.unwrap();
         let replies = node.context.replica.read(|state| {
             let rows = state.effects_from(EffectId(0));
             rows.filter(|row| matches!(row.effect, Effect::Sms { to, .. } if to == sender)).count()

@@ -83,6 +83,17 @@ async fn captured_inbound_sms_is_a_duplicate_while_its_signature_is_valid() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn inbound_command_with_an_old_time_is_refused_by_sms() {
+    let api = sms_api().await;
+    api.account(1, 10).await;
+    let text = format!("DJ {TEST_PASSWORD}");
+    let body = json!({"from": local(1).to_string(), "text": text, "received_at": "2021-03-01T08:00:00+08:00"});
+    let (response, proposals) = proposals(api.execute(api.inbound_sms("k", &body, &KEY))).await;
+    response.is(200);
+    assert_eq!(proposals[1..], ["a subscriber, by calling number: ReplyBySms"]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn delivery_status_of_each_sms_is_listed() {
     let api = sms_api().await;
     for last in 1..=3 {
