@@ -177,7 +177,7 @@ impl Checker<'_> {
             }
             None => {
                 let value_shown = (!key.kind.is_secret()).then(|| shown(value));
-                self.refuse(path, value_shown, value, key.kind.expected());
+                self.refuse(path, value_shown, value, key.kind.rejection(value));
             }
         }
     }

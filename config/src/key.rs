@@ -1,6 +1,7 @@
 //! Schema of the settings: each key has a path and a kind, and the kind says which values are valid.
 
 use std::net::SocketAddr;
+use std::path::Path;
 
 use config::{Value, ValueKind};
 use mpss_domain::staff::Role;
@@ -9,6 +10,7 @@ use mpss_domain::{BankName, ProvinceId};
 use crate::access::OWN_STAFF;
 use crate::isag::{NUMBER_DIGITS, is_sp};
 use crate::ivr::NAME_BYTES_MAX;
+use crate::local_path::check_local_path;
 
 /// The highest number a replica can have.
 pub const REPLICA_NUMBER_MAX: u64 = 1_000_000;
@@ -38,6 +40,8 @@ pub(crate) enum Kind {
     Directory,
     /// A path in the file system, or empty.
     DirectoryOrEmpty,
+    /// The path of a file, or empty.
+    FileOrEmpty,
     SocketAddress,
     /// An IP address and a port, or empty.
     SocketAddressOrEmpty,
@@ -166,6 +170,7 @@ impl Kind {
             }
             Self::Directory => "must be the path of a directory".into(),
             Self::DirectoryOrEmpty => "must be the path of a directory or empty".into(),
+            Self::FileOrEmpty => "must be the path of a file or empty".into(),
             Self::SocketAddress => "must be an IP address and a port such as \"127.0.0.1:8080\"".into(),
             Self::SocketAddressOrEmpty => {
                 "must be an IP address and a port such as \"127.0.0.1:8083\", or empty".into()
@@ -201,6 +206,14 @@ impl Kind {
             Self::SomeText => "must be a non-empty string".into(),
             Self::AnyText | Self::SecretText => "must be a string".into(),
         }
+    }
+
+    /// Explains why [`Self::read`] has rejected `value`, as the rest of a sentence.
+    pub(crate) fn rejection(&self, value: &Value) -> String {
+        let path =
+            text_of(value).filter(|_| matches!(self, Self::Directory | Self::DirectoryOrEmpty | Self::FileOrEmpty));
+        let remote = path.and_then(|path| check_local_path(Path::new(path)).err());
+        remote.map_or_else(|| self.expected(), |error| error.to_string())
     }
 
     /// Converts `value` to this kind, or returns `None` if it is invalid. If `lenient`, strings are parsed as numbers
@@ -248,8 +261,10 @@ impl Kind {
             Self::Number { .. } | Self::List { .. } | Self::PeerUrls | Self::Boolean => false,
             Self::PartnerAddressOrEmpty => text.is_empty() || is_host_port(text.strip_prefix("tls://").unwrap_or(text)),
             Self::Province => text.parse::<ProvinceId>().is_ok(),
-            Self::Directory => !text.is_empty() && !text.contains('\0'),
-            Self::DirectoryOrEmpty => !text.contains('\0'),
+            Self::Directory => !text.is_empty() && Self::DirectoryOrEmpty.accepts(text),
+            Self::DirectoryOrEmpty | Self::FileOrEmpty => {
+                !text.contains('\0') && check_local_path(Path::new(text)).is_ok()
+            }
             Self::SocketAddress => text.parse::<SocketAddr>().is_ok(),
             Self::SocketAddressOrEmpty => text.is_empty() || Self::SocketAddress.accepts(text),
             Self::Header => !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-'),
@@ -266,7 +281,8 @@ impl Kind {
             }
             Self::KeyOrEmpty => matches!(text.len(), 0 | 16 | 32) && text.bytes().all(|byte| byte.is_ascii_hexdigit()),
             Self::LongKeyOrEmpty => text.is_empty() || Self::Pepper.accepts(text),
-            Self::Pepper | Self::Digest => text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()),
+            Self::Pepper => text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit()),
+            Self::Digest => mpss_domain::base::hex_digest::parse_sha256(text).is_some(),
             Self::Sp => is_sp(text),
             Self::OneOf(choices) => choices.contains(&text),
             Self::SomeText => !text.trim().is_empty(),

@@ -6,7 +6,7 @@ use crate::check::number;
 use crate::key::{Key, Kind};
 
 pub(crate) const KEYS: &[Key] =
-    &[Key { path: "number_plan.file", kind: Kind::AnyText }, number("number_plan.epoch", 1, 1_000_000_000, "")];
+    &[Key { path: "number_plan.file", kind: Kind::FileOrEmpty }, number("number_plan.epoch", 1, 1_000_000_000, "")];
 
 /// The number plan.
 #[derive(Debug, Clone, Deserialize)]

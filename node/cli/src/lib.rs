@@ -20,6 +20,7 @@ mod backup_choice;
 mod backup_now;
 mod books;
 mod ca;
+mod change_secrets;
 mod check;
 mod clearing;
 pub mod client_runtime;
@@ -45,6 +46,7 @@ mod numbers;
 mod policy;
 mod printer;
 mod product;
+mod province_secrets;
 mod quarantine;
 mod read_file;
 pub mod ready_file;
@@ -52,6 +54,7 @@ mod recon;
 mod risk;
 mod rollback;
 mod rows;
+mod sealing;
 pub mod secret_files;
 mod secrets;
 pub mod serve;
@@ -68,6 +71,7 @@ mod target;
 mod verify;
 pub mod verify_close;
 
+pub use arguments::paths::{with_local_path, with_local_paths};
 pub use arguments::{
     AlarmSubcommand, Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments,
     CrlSubcommand, EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, QuarantineArguments,
@@ -80,6 +84,7 @@ pub use books::TrialBalance;
 pub use client_runtime::client_runtime;
 pub use exit::{Exit, Failure, error_chain};
 pub use printer::{Align, Paint, Printer, Table, pad, width, wrap};
+pub use staff::settings_of;
 
 /// Parses the process arguments and runs the subcommand.
 #[must_use]
@@ -115,6 +120,7 @@ pub fn dispatch(subcommand: Subcommand) -> ExitCode {
             ca::province::join(&chain, root.as_deref(), key.as_deref(), &config, &mut printer)
         }
         Subcommand::Join(JoinSubcommand::Group(arguments)) => join_group::run(&arguments, &mut printer),
+        Subcommand::Secrets(subcommand) => change_secrets::run(&subcommand, &mut printer),
         Subcommand::Keys(subcommand) => keys::run(&subcommand, &mut printer),
         Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
         Subcommand::Storage(subcommand) => storage::run(&subcommand, &mut printer),

@@ -13,11 +13,13 @@ pub(super) mod machine;
 pub(super) mod migration;
 pub(super) mod numbers;
 pub(super) mod operation;
+pub(super) mod paths;
 pub(super) mod policy;
 mod read_file;
 mod recon;
 pub(super) mod risk;
 pub(super) mod sales;
+pub(super) mod secrets;
 pub(super) mod staff;
 pub(super) mod storage;
 mod verify_close;
@@ -44,12 +46,13 @@ Exit codes:
   1  a check failed: books, digests, health
   2  invalid command line or configuration
   3  start failed: a port is in use, a directory is locked or damaged
-  4  fatal error while running: disk error, damage, divergence";
+  4  fatal error while running: disk error, damage, divergence
+  5  secrets.command failed; try again";
 
 /// Mobile payment service system: the server and its operator commands.
 #[derive(Debug, Parser)]
 #[command(name = "mpss", version = mpss_server::build::version(), propagate_version = true)]
-#[command(max_term_width = 100, after_help = EXIT_CODES)]
+#[command(max_term_width = 100, after_help = EXIT_CODES, mut_subcommands(paths::with_local_paths))]
 pub struct Arguments {
     /// The subcommand
     #[command(subcommand)]
@@ -75,6 +78,9 @@ pub enum Subcommand {
     /// Add this machine to a province, or this province to a nation
     #[command(subcommand)]
     Join(JoinSubcommand),
+    /// Change or seal the secrets in the files of `mpss init`
+    #[command(subcommand)]
+    Secrets(secrets::SecretsSubcommand),
     /// List and rotate the keys of a province
     #[command(subcommand)]
     Keys(KeysSubcommand),

@@ -18,7 +18,7 @@ use super::run::{ChaosPlan, run};
 ///
 /// Disk and sync faults affect only the run's own file systems and processes, and need root.
 #[derive(Debug, Clone, Parser)]
-#[command(name = "mpss-chaos", version)]
+#[command(name = "mpss-chaos", version, mut_args(mpss_cli::with_local_path))]
 pub struct Arguments {
     /// Seed of the fault schedule and the workload
     #[arg(long, default_value_t = 1)]

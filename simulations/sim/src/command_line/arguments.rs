@@ -15,7 +15,8 @@ use crate::scenario::{Scenario, named};
     version,
     about,
     after_help = "Exit codes: 0 passed, 1 violated, 2 inconclusive.\n\
-                  The guide for testers is docs/how-to/simulating.md."
+                  The guide for testers is docs/how-to/simulating.md.",
+    mut_subcommands(mpss_cli::with_local_paths)
 )]
 pub struct Arguments {
     #[command(subcommand)]

@@ -17,7 +17,7 @@ pub(crate) use trial::{TrialArguments, TrialStep};
 /// Mobile payment service system: a node, a demo cluster, a benchmark, and simulators of external systems.
 #[derive(Debug, Parser)]
 #[command(name = "mpss", version = mpss_server::build::version(), propagate_version = true)]
-#[command(max_term_width = 100, after_help = EXIT_CODES)]
+#[command(max_term_width = 100, after_help = EXIT_CODES, mut_subcommands(server::with_local_paths))]
 pub(super) struct Arguments {
     /// The subcommand
     #[command(subcommand)]
@@ -62,7 +62,7 @@ pub(super) enum Subcommand {
     Bench(BenchArguments),
     /// Start a sandbox province for SP integration tests, with fault injection
     ///
-    /// Three replicas in this process, an SP with a key and a product, and simulated subscribers. The SP's requests and
+    /// Three replicas in this process, an SP with a key and two products, and simulated subscribers. The SP's requests and
     /// webhooks go through a proxy that can drop, delay, refuse, repeat and forge them, and records the traffic. No
     /// data is kept.
     Sandbox(SandboxArguments),

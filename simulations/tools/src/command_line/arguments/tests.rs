@@ -1,5 +1,8 @@
 //! Tests of argument parsing and of the help text.
 
+use std::any::TypeId;
+use std::path::PathBuf;
+
 use clap::{CommandFactory, Parser};
 use mpss_cli as server;
 
@@ -56,6 +59,7 @@ fn usage_error_exits_2_and_names_the_flag() {
         ("mpss serve --config", "--config"),
         ("mpss status --wait --watch", "--wait"),
         ("mpss verify --merge", "DIR"),
+        ("mpss init gd --province 44 --backup-dir s3://b", "'--backup-dir <PATH>': must be a local path"),
         ("mpss verify-close", "FILE"),
         ("mpss demo --once --break glass", "--break"),
         ("mpss demo --junit r.xml", "--flow"),
@@ -73,6 +77,32 @@ fn usage_error_exits_2_and_names_the_flag() {
         assert_eq!(error.exit_code(), 2, "{line}");
         assert!(error.to_string().contains(named), "{line}: {error}");
     }
+}
+
+/// Passes a URL to each argument of `command` and its subcommands whose value is a path, and returns their number.
+fn check_paths_refuse_urls(command: &clap::Command) -> usize {
+    let mut count = 0;
+    for argument in command.get_arguments() {
+        let parser = argument.get_value_parser();
+        let names = argument.get_value_names().unwrap_or_default();
+        if parser.type_id() == TypeId::of::<PathBuf>()
+            || names.iter().any(|name| ["DIR", "FILE", "PATH"].contains(&name.as_str()))
+        {
+            let alone = clap::Command::new("mpss").arg(clap::Arg::new("path").value_parser(parser.clone()));
+            let what = format!("{} {}", command.get_name(), argument.get_id());
+            assert!(alone.clone().try_get_matches_from(["mpss", "./s3:b"]).is_ok(), "{what}");
+            let error = alone.try_get_matches_from(["mpss", "s3://b"]).expect_err(&what);
+            assert!(error.to_string().contains("must be a local path"), "{what}: {error}");
+            count += 1;
+        }
+    }
+    count + command.get_subcommands().map(check_paths_refuse_urls).sum::<usize>()
+}
+
+#[test]
+fn url_in_any_path_argument_is_refused_in_both_builds() {
+    let in_server = check_paths_refuse_urls(&server::Arguments::command());
+    assert!(in_server > 50 && check_paths_refuse_urls(&command()) > in_server);
 }
 
 #[test]
