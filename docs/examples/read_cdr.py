@@ -19,7 +19,7 @@ Cdr = collections.namedtuple(
 )
 CdrFile = collections.namedtuple("CdrFile", "name province number day first last reason records debited_fen credited_fen sha256")
 # Record types that debit the subscriber, credit the subscriber, or move no money (80, a free order).
-DEBITS, CREDITS, FREE = {"10", "50", "70", "90"}, {"20", "21", "30", "40", "51", "60", "91"}, {"80"}
+DEBITS, CREDITS, FREE = {"10", "50", "70", "71", "90"}, {"20", "21", "30", "40", "51", "60", "61", "72", "91"}, {"80"}
 
 
 class InvalidCdrFile(ValueError):

@@ -16,6 +16,7 @@ import pytest
 
 from deployment import transcript
 from deployment.province import OPERATOR, PUBLIC, Province
+from deployment.transcript import Shell
 from support.checks import TIMEOUT, expect, until
 from support.processes import FIRST_PORT, Process, reserve_network, run
 from support.production import CA, Staff, configure
@@ -25,14 +26,18 @@ from support.tls_nation import ROOT_OPTIONS
 ROOT = Path(__file__).resolve().parents[3]
 # The guide of accounting is the last, because it moves the clocks.
 ON_A_PROVINCE = [f"docs/how-to/{name}.md" for name in ("access", "products", "subscribers", "statistics", "storage", "tls", "accounting")]
-ON_ONE_MACHINE = ["docs/how-to/access.md", "docs/tutorials/merchant.md", "docs/reference/interfaces/smsc.md"]
+ON_ONE_MACHINE = ["docs/how-to/access.md", "docs/reference/interfaces/smsc.md"]
 RUN_BY = {
     "docs/how-to/compliance.md": "../test_compliance.py",
+    "docs/how-to/hsm.md": "test_hsm.py",
     "docs/how-to/kubernetes.md": "test_helm.py",
     "docs/how-to/migration.md": "../test_migration.py",
     "docs/how-to/national-platform.md": "test_production_guide.py",
+    "docs/how-to/object-storage.md": "../test_object_storage.py",
     "docs/how-to/production.md": "test_production_guide.py",
+    "docs/how-to/sql.md": "../test_sql.py",
     "docs/tutorials/compose.md": "test_compose.py",
+    "docs/tutorials/merchant.md": "../test_merchant_clients.py",
     "docs/tutorials/quick-start.md": "test_quick_start.py",
 }
 NOT_RUN = {
@@ -51,17 +56,6 @@ def steps_of(guide):
 
 def has_bare_prompt(step):
     return isinstance(step, transcript.Command) and not step.prompt
-
-
-class Shell:
-    """This machine, with an environment and a directory. It has no user mpss, so `sudo -u mpss` only runs its command."""
-
-    def __init__(self, environment, directory="."):
-        self.environment, self.directory = environment | {"SHELL": "/bin/bash", "BASH_FUNC_sudo%%": '() { "${@:3}"; }', "TMPDIR": os.getcwd()}, directory
-
-    def ssh(self, *_):
-        variables = (f"{name}={value}" for name, value in self.environment.items())
-        return ["env", "--chdir", self.directory, *variables, "script", "--quiet", "--return", "/dev/null", "--command"]
 
 
 class Reader(transcript.Reader):
@@ -213,10 +207,8 @@ def test_every_document_with_commands_is_run_or_has_a_reason():
 @pytest.mark.parametrize("guide", ON_ONE_MACHINE)
 def test_commands_for_one_machine_work_as_printed(guide, path, workdir):
     directory = workdir / Path(guide).stem
-    shutil.copytree(ROOT / "docs/examples", directory / "docs/examples")
-    # The locked environment of these tests has the library already.
-    commands = [step for step in steps_of(guide) if has_bare_prompt(step) and step.text != "pip install http-message-signatures"]
-    transcript.run_as_script(commands, directory)
+    directory.mkdir()
+    transcript.run_as_script(list(filter(has_bare_prompt, steps_of(guide))), directory)
 
 
 @pytest.mark.deployment

@@ -56,7 +56,7 @@ def unpacked(deb, workdir):
 
 
 def test_scripts_pass_shellcheck():
-    run("shellcheck", "build", "tar/install", "debian/postinst", "debian/prerm", "debian/postrm", cwd=ROOT / "deploy")
+    run("shellcheck", "build", "bucket/mpss-bucket", "tar/install", "debian/postinst", "debian/prerm", "debian/postrm", cwd=ROOT / "deploy")
 
 
 def test_workflows_pass_actionlint():

@@ -85,13 +85,13 @@ def match_output(documented, printed):
     return captured
 
 
-def run_as_script(commands, directory):
+def run_as_script(commands, directory, timeout=400):
     """Runs commands in one shell, and checks their output."""
     # The `echo` ends an unfinished line, as a prompt would.
     script = "\n".join(["exec 2>&1", "ip link set lo up", *(f"{command.text}\necho" for command in commands)])
     # The namespaces give servers their default ports, and end them with the shell.
     isolated = ["unshare", "--net", "--pid", "--mount-proc", "--fork", "--kill-child", "env", f"TMPDIR={directory}"]
-    printed = run(*isolated, "bash", "-ec", script, cwd=directory, timeout=400)
+    printed = run(*isolated, "bash", "-ec", script, cwd=directory, timeout=timeout)
     if match_output([line for command in commands for line in command.output], printed) is None:
         raise CheckFailed(f"the output differs from the guide:\n{printed}")
 
@@ -118,7 +118,7 @@ class Terminal:
     @property
     def printed(self):
         """The text on the screen."""
-        text = re.sub(r"\x1b(\[[0-9;?]*[A-Za-z]|[78])", "", self.received.decode(errors="replace"))
+        text = re.sub(r"\x1b(\[[0-9;?]*[A-Za-z]|[78]|\].*?\x07)", "", self.received.decode(errors="replace"))
         return "\n".join(line.rstrip("\r").rpartition("\r")[2] for line in text.split("\n"))
 
     def read_until(self, condition):
@@ -138,6 +138,17 @@ class Terminal:
         """Returns the exit code."""
         self.read_until(lambda _: False)
         return self.process.wait()
+
+
+class Shell:
+    """This machine, with an environment and a directory. It has no user mpss, so `sudo -u mpss` only runs its command."""
+
+    def __init__(self, environment, directory="."):
+        self.environment, self.directory = environment | {"SHELL": "/bin/bash", "BASH_FUNC_sudo%%": '() { "${@:3}"; }', "TMPDIR": os.getcwd()}, directory
+
+    def ssh(self, *_):
+        variables = (f"{name}={value}" for name, value in self.environment.items())
+        return ["env", "--chdir", self.directory, *variables, "script", "--quiet", "--return", "/dev/null", "--command"]
 
 
 class Reader:
