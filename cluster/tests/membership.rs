@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{self, admit, member, open_account, propose, until, within};
 use mpss_cluster::journal::{RECORDS_DIR, file_name};
-use mpss_cluster::{MembershipError, Role, StartError};
+use mpss_cluster::{Member, MembershipError, Role, StartError};
 use mpss_runtime::memory::{Crash, Device};
 
 #[tokio::test(start_paused = true)]
@@ -33,6 +33,23 @@ async fn dead_replica_is_replaced_under_new_node_id() {
     let rest: Vec<u64> = voters.into_iter().filter(|node| *node != leader).collect();
     let next = group.leader_among(&rest).await;
     propose(group.replica(next), admit("after")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn member_added_again_with_another_address_is_refused() {
+    let mut group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    group.start_node(4).await.expect("starts and waits");
+    for node in [4, 2] {
+        let known = member(&address(node));
+        group.replica(leader).add_learner(node, known.clone()).await.expect("added");
+        group.replica(leader).add_learner(node, known.clone()).await.expect("a repetition succeeds");
+        let moved = Member { raft_address: address(9), ..known.clone() };
+        for changed in [moved, Member { http_url: "http://other:80".into(), ..known.clone() }] {
+            let result = group.replica(leader).add_learner(node, changed).await;
+            assert!(matches!(&result, Err(MembershipError::Refused(reason)) if reason.contains(&known.raft_address)));
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -55,7 +55,8 @@ impl Replica {
     /// Adds a learner and waits until it has caught up, or for ten seconds if it is catching up. Leader only.
     ///
     /// # Errors
-    /// [`MembershipError::Refused`] if the learner does not execute the active state version;
+    /// [`MembershipError::Refused`] if the learner does not execute the active state version, or is a member with
+    /// other addresses;
     /// [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout, or if the learner
     /// has received nothing.
     pub fn add_learner(&self, node: u64, member: Member) -> BoxFuture<'_, Result<(), MembershipError>> {
@@ -64,6 +65,7 @@ impl Replica {
             // Held until the learner is added, so that the state version is not raised without its consent.
             let _changing = inner.peer_versions.changing.lock().await;
             self.check_versions_of(node, &member).await?;
+            self.check_same_addresses(node, &member)?;
             self.complete_interrupted_change().await?;
             let added = self.change(inner.raft.add_learner(node, member, false)).await?;
             let deadline = inner.clock.monotonic() + CATCH_UP_TIMEOUT;
@@ -89,6 +91,18 @@ impl Replica {
             let has_entries = status.borrow().replicated.get(&node).is_some_and(|index| *index > 0);
             if has_entries || inner.transfers.to(node).is_some() { Ok(()) } else { Err(MembershipError::Unknown) }
         })
+    }
+
+    /// Refuses new addresses for a member, which Raft would ignore.
+    fn check_same_addresses(&self, node: u64, member: &Member) -> Result<(), MembershipError> {
+        let status = self.inner.status.borrow();
+        match status.member(node).filter(|known| status.role == Role::Leader && *known != member) {
+            Some(Member { raft_address, http_url }) => Err(MembershipError::Refused(format!(
+                "replica {node} is a member at {raft_address} and {http_url}, and its addresses cannot change: add the \
+                 node under a new number, or first remove the replica"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Checks that a replica to be added executes the active state version.

@@ -74,7 +74,7 @@ pub struct OpenAccountRequest<'a> {
     /// Initial real-name tier: `anonymous` or `basic` (default). Ignored for an existing subscriber.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tier: Option<Input<OpeningTier>>,
-    /// Language of SMS: `zh` (default) or `en`.
+    /// Language of SMS: `zh` (default) or `en`. Ignored for an existing subscriber.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub language: Option<Input<Language>>,
     /// The six-digit code that was sent to the number when an earlier request got `sms_code_needed`.
