@@ -410,6 +410,11 @@ def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):
     expect("an unpublished key, and a different browser", [status(({}, oidc.unlisted)), status(None, pages())], [422, 422])
 
 
+def test_oidc_sign_in_works_with_a_provider_that_accepts_only_client_secret_post(staff, monkeypatch):
+    monkeypatch.setattr(staff.oidc, "accepts_only_post", True)
+    expect("the sign-in", staff.oidc.sign_in(PageClient(staff.demo.operator), "chen@example.com"), 200)
+
+
 # --- The permission table and tokens ------------------------------------------------------------------------
 
 
@@ -417,7 +422,7 @@ def test_every_operation_follows_the_permission_table_for_every_caller(sale):
     """Changes are sent with a body that is not JSON, so a permitted request is recognizable and still has no effect."""
     demo = sale.demo
     permissions = {entry["permission"]: entry for entry in json.loads(cli(demo.binary, "permissions --json")[1])}
-    paths = demo.public.request_ok("GET /openapi.json")["paths"]
+    paths = demo.public.request_ok("GET /openapi.json?audience=all")["paths"]
     operations = [(method.upper(), path, operation) for path, item in paths.items() for method, operation in item.items()]
     homes = {user["roles"][0]: (name, province) for province in ("00", "44") for name, user in demo.ready["users"][province].items()}
     # Each caller: its kinds in the permission table, its credential, the listener for that credential, and its province.

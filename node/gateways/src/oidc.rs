@@ -45,6 +45,32 @@ struct Discovery {
     authorization_endpoint: String,
     token_endpoint: String,
     jwks_uri: String,
+    token_endpoint_auth_methods_supported: Option<Vec<String>>,
+}
+
+impl Discovery {
+    /// Builds the token request, with the client's credentials where the provider accepts them (RFC 6749, section 2.3.1).
+    fn token_request(
+        &self,
+        http: &Client,
+        settings: &OidcSettings,
+        form: &[(&str, &str)],
+    ) -> Result<RequestBuilder, OidcError> {
+        let request = http.post(&self.token_endpoint);
+        let credentials = [("client_id", settings.client_id.as_str()), ("client_secret", &settings.client_secret)];
+        let methods = self.token_endpoint_auth_methods_supported.as_deref().unwrap_or_default();
+        let supports = |method: &str| methods.iter().any(|listed| listed == method);
+        if methods.is_empty() || supports("client_secret_basic") {
+            let [id, secret] =
+                credentials.map(|(_, text)| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
+            Ok(request.basic_auth(id, Some(secret)).form(form))
+        } else if supports("client_secret_post") {
+            Ok(request.form(&[form, &credentials].concat()))
+        } else {
+            Err(format!("the provider offers only {methods:?}: enable client_secret_basic or client_secret_post")
+                .into())
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -138,15 +164,14 @@ impl<'a> Provider<'a> {
     /// Fails if the provider rejects the code, or the token's signature, `iss`, `aud`, `azp`, `exp` or `nonce` is
     /// invalid.
     pub async fn account(&self, attempt: &Attempt, code: &str) -> Result<String, OidcError> {
-        let OidcSettings { issuer, client_id, client_secret } = self.settings;
+        let OidcSettings { issuer, client_id, .. } = self.settings;
         let form = [
             ("grant_type", "authorization_code"),
             ("code", code),
             ("redirect_uri", &attempt.redirect_uri),
             ("code_verifier", &attempt.verifier),
         ];
-        let request = authenticate(self.http.post(&self.document.token_endpoint), client_id, client_secret);
-        let Tokens { id_token } = read_json(request.form(&form)).await?;
+        let Tokens { id_token } = read_json(self.document.token_request(&self.http, self.settings, &form)?).await?;
         let keys: KeySet = read_json(self.http.get(&self.document.jwks_uri)).await?;
         let claims = keys.verify_id_token(&id_token, issuer, client_id)?;
         if claims.nonce != attempt.nonce || claims.azp.is_some_and(|party| party != *client_id) {
@@ -154,12 +179,6 @@ impl<'a> Provider<'a> {
         }
         Ok(claims.sub)
     }
-}
-
-/// Adds the client's credentials, which are form-encoded before they are joined (RFC 6749, section 2.3.1).
-fn authenticate(request: RequestBuilder, id: &str, secret: &str) -> RequestBuilder {
-    let [id, secret] = [id, secret].map(|text| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
-    request.basic_auth(id, Some(secret))
 }
 
 /// Returns `true` if `bytes` are a discovery document, claims, or one object with both a valid `id_token` and its
@@ -181,11 +200,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn client_credentials_are_form_encoded() -> Result<(), OidcError> {
-        let request = crate::client(TIMEOUT)?.post("https://id.example/token");
-        let request = authenticate(request, "urn:mpss", "Ab+cd/ef=").build()?;
-        let expected = data_encoding::BASE64.encode(b"urn%3Ampss:Ab%2Bcd%2Fef%3D");
-        assert_eq!(request.headers()["authorization"], format!("Basic {expected}"));
+    fn client_credentials_are_form_encoded_and_sent_as_the_provider_lists() -> Result<(), OidcError> {
+        let settings =
+            OidcSettings { issuer: String::new(), client_id: "urn:mpss".into(), client_secret: "Ab+cd/ef=".into() };
+        let sent = |methods: serde_json::Value| -> Result<_, OidcError> {
+            let document: Discovery = serde_json::from_value(json!({
+                "issuer": "", "authorization_endpoint": "", "token_endpoint": "https://id.example/token", "jwks_uri": "",
+                "token_endpoint_auth_methods_supported": methods,
+            }))?;
+            let request = document.token_request(&crate::client(TIMEOUT)?, &settings, &[("code", "c")])?.build()?;
+            let header = request.headers().get("authorization").map(|value| value.to_str()).transpose()?;
+            let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
+            Ok((header.map(str::to_owned), String::from_utf8(body.to_vec())?))
+        };
+        let basic = format!("Basic {}", data_encoding::BASE64.encode(b"urn%3Ampss:Ab%2Bcd%2Fef%3D"));
+        for methods in [json!(null), json!(["client_secret_post", "client_secret_basic"])] {
+            assert_eq!(sent(methods)?, (Some(basic.clone()), "code=c".to_owned()));
+        }
+        let in_body = "code=c&client_id=urn%3Ampss&client_secret=Ab%2Bcd%2Fef%3D".to_owned();
+        assert_eq!(sent(json!(["private_key_jwt", "client_secret_post"]))?, (None, in_body));
+        assert!(sent(json!(["private_key_jwt"])).is_err_and(|error| error.to_string().contains("private_key_jwt")));
         Ok(())
     }
 

@@ -21,16 +21,23 @@ class OidcProvider:
         logging.getLogger("werkzeug").setLevel(logging.ERROR)
         self.forgery, app = None, oidc_provider_mock.app()
         self.listed, self.unlisted = (RSAKey.generate_key(2048, {"kid": "second"}) for _ in range(2))
+        self.accepts_only_post = False
         app.after_request(self.forge)
         server = make_server("127.0.0.1", 0, app, threaded=True)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.url = f"http://127.0.0.1:{server.server_port}"
 
     def forge(self, response):
+        from flask import request
         from joserfc import jwt
 
         body = response.get_json(silent=True) or {}
-        if self.forgery and "keys" in body:
+        if self.accepts_only_post and "token_endpoint" in body:
+            response.set_data(json.dumps(body | {"token_endpoint_auth_methods_supported": ["client_secret_post"]}))
+        elif self.accepts_only_post and "id_token" in body and "authorization" in request.headers:
+            response.status_code = 401
+            response.set_data(json.dumps({"error": "invalid_client"}))
+        elif self.forgery and "keys" in body:
             response.set_data(json.dumps({"keys": [self.listed.as_dict(private=False)]}))
         elif self.forgery and "id_token" in body:
             changes, key = self.forgery
