@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use mpss_domain::base::hex_digest::parse_sha256;
 use mpss_domain::command::CreateInitialStaff;
+use mpss_domain::staff::Role;
 use mpss_domain::staff::initial::{InitialToken, InitialUser};
-use mpss_domain::staff::{Role, SecretDigest};
 use serde::Deserialize;
 
 use crate::check::CheckedValues;
@@ -47,17 +48,13 @@ fn role(name: &str) -> Option<Role> {
     Role::ALL.into_iter().find(|role| role.name() == name)
 }
 
-fn digest(text: &str) -> Option<SecretDigest> {
-    hex::decode(text).ok()?.try_into().ok()
-}
-
 fn user(name: &str, roles: &[String], invitation: &str) -> Option<InitialUser> {
     let roles = Role::ALL.into_iter().filter(|role| roles.iter().any(|name| name == role.name())).collect();
-    Some(InitialUser { name: name.parse().ok()?, roles, invitation: digest(invitation)? })
+    Some(InitialUser { name: name.parse().ok()?, roles, invitation: parse_sha256(invitation)? })
 }
 
 fn token(name: &str, text: &str) -> Option<InitialToken> {
-    Some(InitialToken { name: name.parse().ok()?, digest: digest(text)? })
+    Some(InitialToken { name: name.parse().ok()?, digest: parse_sha256(text)? })
 }
 
 pub(crate) fn command(

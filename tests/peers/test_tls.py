@@ -302,6 +302,18 @@ def test_invalid_certificates_are_refused_and_counted_by_reason(tls, bad_cas):
     expect("the payee's balance", tls.balance("44"), balance)
 
 
+def test_fingerprints_are_accepted_as_openssl_prints_them(tls):
+    fingerprint = lambda file: openssl(f"x509 -in {file} -noout -fingerprint -sha256").strip()
+    key = bytes.fromhex(re.findall(r"SHA-256 (\w+)", tls.nation.mpss(f"ca show {CA_44}.chain.pem"))[-1])
+    join = [tls.nation.binary, "join", "nation", "post/51.chain.pem", "--config", tls.node.config, "--root"]
+    # The chain is another province's, which is noticed after the root has matched.
+    for root in (fingerprint("root/root.pem"), key.hex(":").upper(), f"sha256:{key.hex()}"):
+        expect(root, "and this is province 44" in run(*join, root, codes=(2,)), True)
+    expect("another certificate", "does not match --root" in run(*join, fingerprint("post/51.chain.pem"), codes=(2,)), True)
+    revoke = [tls.nation.binary, "ca", "revoke", "51", "--since", "2024-01-01T00:00:00Z", *ROOT_OPTIONS.split(), "--only"]
+    expect("a revocation", "nothing was revoked" in run(*revoke, fingerprint("post/51.chain.pem"), stdin="n\n", codes=(1,)), True)
+
+
 @pytest.mark.usefixtures("bad_cas")
 def test_operator_mistakes_are_refused_with_a_reason(request, tls):
     Path("guess").write_text("a passphrase that is wrong\n")
@@ -413,13 +425,13 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
     pages.go("/sign-in"), pages.go("/sign-in", msisdn=buyer, payment_password=tls.order("44")["payment_password"])
     cookie = {"cookie": "; ".join(map("=".join, pages.cookies.items()))}
 
-    expect_keys_output("set vault.keys.2")
+    expect_keys_output("secrets set DIR vault.keys.2")
     both = {f"{name}__KEYS__2": NEW for name in NAMES} | {"UPP__INBOUND_KEY": OLD_UPP}
     held = both | {f"{name}__ACTIVE_VERSION": "1" for name in NAMES}
     restart(nodes[:1], held)
     expect_keys_output("missing or different on node 2, 3", 1)
     restart(nodes[1:], held)
-    expect_keys_output("set vault.active_version = 0 at node 1, 2, 3", 1)
+    expect_keys_output("activate DIR vault`, install the files at node 1, 2, 3", 1)
     restart(nodes, both)
     expect("version 1 beside version 2", old_values_accepted(), [True] * 3)
     expect_keys_output("2 values, 2 re-encrypted")

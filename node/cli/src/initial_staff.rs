@@ -106,6 +106,13 @@ mod tests {
     }
 
     #[test]
+    fn digests_in_the_settings_may_have_a_label() {
+        let sections = create(guangdong(), &[]).expect("the default users are valid").settings_toml;
+        let labelled = sections.replace("digest = \"", "digest = \"SHA2-256(stdin)= ");
+        assert_eq!(load(&labelled).expect("valid").initial_staff(7), load(&sections).expect("valid").initial_staff(7));
+    }
+
+    #[test]
     fn edited_settings_are_rejected_with_the_reason() {
         let sections = create(guangdong(), &[]).expect("the default users are valid").settings_toml;
         for (from, to, reason) in [

@@ -29,6 +29,9 @@ pub enum CaSubcommand {
         /// Output directory
         #[arg(long, value_name = "DIR", default_value = ".")]
         dir: PathBuf,
+        /// A node's configuration file, whose tls.file_key encrypts the key; needed if the secrets are sealed
+        #[arg(long, value_name = "FILE")]
+        config: Option<PathBuf>,
     },
     /// Sign the CSRs of provinces with the root CA
     ///
@@ -92,7 +95,7 @@ pub enum CaSubcommand {
         /// Time from which the key is untrusted, for the record: 2026-12-01T10:00:00+08:00
         #[arg(long, value_name = "TIME")]
         since: jiff::Timestamp,
-        /// Revoke only the CA whose SHA-256 has this prefix
+        /// Revoke only the CA whose key or certificate has a SHA-256 with this prefix
         #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
         only: Option<String>,
         /// Do not prompt for confirmation
@@ -137,7 +140,7 @@ pub enum JoinSubcommand {
         /// A file such as 44.chain.pem
         #[arg(value_name = "CHAIN")]
         chain: PathBuf,
-        /// Reject the chain unless the SHA-256 of its root has this prefix
+        /// Reject the chain unless the SHA-256 of its root's key or certificate has this prefix
         #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
         root: Option<String>,
         /// The new CA key that the chain certifies; it replaces the old key
@@ -166,9 +169,9 @@ pub struct RootArguments {
 /// Path of the configuration of an installed node.
 const NODE_SETTINGS: &str = "/etc/mpss/node.toml";
 
-fn fingerprint(digits: &str) -> Result<String, String> {
-    let is_one = (32..=64).contains(&digits.len()) && digits.bytes().all(|digit| digit.is_ascii_hexdigit());
-    is_one.then(|| digits.to_ascii_lowercase()).ok_or_else(|| "32 to 64 hex digits".to_owned())
+fn fingerprint(text: &str) -> Result<String, String> {
+    let digits = mpss_domain::base::hex_digest::sha256_digits(text).filter(|digits| digits.len() >= 32);
+    digits.ok_or_else(|| "32 to 64 hex digits of a SHA-256, as `mpss ca show` or OpenSSL prints it".to_owned())
 }
 
 /// Subcommands of `mpss check`.

@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use mpss_client::endpoints;
-use mpss_config::Settings;
+use mpss_config::{SEALED_FILE, Settings};
 use mpss_domain::ProvinceId;
 use mpss_tls::directory::{TlsDir, read, write};
-use mpss_tls::{CaChain, Certificate, ClientKind, ProvinceKey};
+use mpss_tls::{CaChain, Certificate, ClientKind, FileKeys, ProvinceKey};
 
 use super::{describe, now};
 use crate::arguments::ClientArguments;
@@ -17,13 +17,27 @@ use crate::{Failure, Printer};
 
 const TAKES_EFFECT: &str = "A running node loads it within a minute, or on SIGHUP.";
 
-/// Writes the CA key and its signing request to `dir`.
-pub(super) fn request(province: ProvinceId, dir: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let directory = TlsDir::new(dir, province);
+/// Runs `mpss ca request`.
+pub(super) fn request_in(
+    dir: &Path,
+    province: ProvinceId,
+    config: Option<&Path>,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
+    if config.is_none() && dir.join("..").join(SEALED_FILE).exists() {
+        let message = format!("{} belongs to sealed secrets; name a node's settings with --config", dir.display());
+        return Err(Failure::usage(message));
+    }
+    let file_keys = config.map(settings_of).transpose()?.as_ref().map(FileKeys::of).unwrap_or_default();
+    request(&TlsDir::new(dir, province).with_file_keys(file_keys), province, printer)
+}
+
+/// Writes the CA key and its signing request to `directory`.
+pub(super) fn request(directory: &TlsDir, province: ProvinceId, printer: &mut Printer) -> Result<(), Failure> {
     let age = if directory.key.exists() {
         "existing"
     } else {
-        write(&directory.key, &ProvinceKey::generate(province)?.to_pem())?;
+        directory.write_key(&ProvinceKey::generate(province)?)?;
         "new"
     };
     let (key, request) = (directory.read_key()?, directory.key.with_extension("csr"));
@@ -47,12 +61,16 @@ pub(crate) fn join(
 ) -> Result<(), Failure> {
     check_owner(config)?;
     let (settings, dir) = tls_dir_of(config)?;
-    let signer = read(file, Certificate::all_in)?.pop().map(|last| last.fingerprint).unwrap_or_default();
-    if !signer.starts_with(root.unwrap_or_default()) {
+    if let Some(last) = read(file, Certificate::all_in)?.pop()
+        && !last.has_fingerprint(root.unwrap_or_default())
+    {
+        let signer = last.fingerprint;
         return Err(Failure::usage(format!("{}: its root is {signer}, which does not match --root", file.display())));
     }
     let key = new_key
-        .map(|path| read(path, |text| ProvinceKey::from_pem(settings.node.province_id(), text)))
+        .map(|path| {
+            read(path, |text| ProvinceKey::from_pem(settings.node.province_id(), &dir.file_keys.decrypt(text)?))
+        })
         .transpose()?
         .map(|key| key.to_pem());
     let key = key.as_deref().map(String::as_str);
@@ -139,6 +157,6 @@ pub(super) fn tls_dir_of(config: &Path) -> Result<(Settings, TlsDir), Failure> {
     let settings = settings_of(config)?;
     let dir =
         settings.tls.dir().ok_or_else(|| Failure::usage(format!("{}: setting tls.dir is empty", config.display())))?;
-    let directory = TlsDir::new(dir, settings.node.province_id());
+    let directory = TlsDir::new(dir, settings.node.province_id()).with_file_keys(FileKeys::of(&settings));
     Ok((settings, directory))
 }

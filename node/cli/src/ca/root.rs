@@ -96,7 +96,10 @@ pub(super) fn revoke(
         return Err(Failure::usage(format!("--since {since} is in the future; a list takes effect at once")));
     }
     let (mut root, mut cas) = unlock(at)?;
-    cas.retain(|ca| ca.province() == Some(province) && ca.fingerprint.starts_with(only.unwrap_or_default()));
+    // A key may have several certificates, and naming one of them revokes all.
+    let named = cas.iter().filter(|ca| ca.has_fingerprint(only.unwrap_or_default()));
+    let keys: Vec<String> = named.map(|ca| ca.fingerprint.clone()).collect();
+    cas.retain(|ca| ca.province() == Some(province) && keys.contains(&ca.fingerprint));
     if cas.is_empty() {
         return Err(Failure::usage(format!("{} has no such CA of province {province}", at.dir.join(ISSUED).display())));
     }

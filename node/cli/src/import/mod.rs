@@ -122,8 +122,8 @@ fn key_request(operator: &OperatorClient, files: &Files, may_request: bool) -> R
     let Some(entry) = files.manifest.files[FileKind::Sps as usize].as_ref().filter(|entry| entry.rows > 0) else {
         return Ok(None);
     };
-    let mut sp_file = [0; 32];
-    hex::decode_to_slice(&entry.sha256, &mut sp_file).expect("the check has compared it with the file's digest");
+    let sp_file = mpss_domain::base::hex_digest::parse_sha256(&entry.sha256)
+        .expect("the check has compared it with the file's digest");
     match approval::find_pending(operator, Permission::ImportKeys, &keys_name(&sp_file))? {
         Some(pending) => Ok(Some(pending.approval_id)),
         None if !may_request => Ok(None),

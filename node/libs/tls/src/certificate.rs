@@ -60,6 +60,13 @@ impl Certificate {
         })
     }
 
+    /// Returns `true` if `digits`, in lower-case hex, begin the SHA-256 of the key or that of the whole certificate, which
+    /// OpenSSL and browsers show.
+    #[must_use]
+    pub fn has_fingerprint(&self, digits: &str) -> bool {
+        self.fingerprint.starts_with(digits) || hex::encode(Sha256::digest(&self.der)).starts_with(digits)
+    }
+
     /// Returns the certificate in PEM.
     #[must_use]
     pub fn to_pem(&self) -> String {

@@ -23,12 +23,7 @@ pub fn document_response(document: &Document) -> SpDocument {
 
 /// Validates a document of a request.
 pub fn validate_document(document: &SpDocument) -> Result<Document, Problem> {
-    let sha256 = document.sha256.as_ref().map(|text| -> Result<[u8; 32], Problem> {
-        let mut digest = [0; 32];
-        let detail = || Problem::field(ErrorCode::InvalidValue, "documents.sha256", "64 hex digits");
-        hex::decode_to_slice(text.as_str(), &mut digest).map_err(|_| detail())?;
-        Ok(digest)
-    });
+    let sha256 = document.sha256.as_ref().map(|text| field::sha256("documents.sha256", text.as_str()));
     let day = document.valid_until.as_str().parse::<BusinessDay>();
     Ok(Document {
         kind: field::parse("documents.kind", &document.kind)?,

@@ -47,7 +47,7 @@ impl FileEntry {
     /// Returns `true` if `sha256` is the file's digest.
     #[must_use]
     pub fn has_digest(&self, sha256: &[u8]) -> bool {
-        self.sha256.eq_ignore_ascii_case(&hex::encode(sha256))
+        mpss_domain::base::hex_digest::parse_sha256(&self.sha256).is_some_and(|stated| stated == sha256)
     }
 
     /// Returns an error for each of the digest, the number of rows and the sum of `file` that differs from this entry.

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use mpss_domain::base::time::IdError;
-use mpss_domain::{LogTime, Msisdn, ProvinceId, half_width, without_grouping};
+use mpss_domain::{LogTime, Msisdn, ProvinceId, without_grouping};
 use mpss_secrets::password::PaymentPassword;
 use mpss_values::{Input, InvalidValue, Value, ValueKind};
 use serde::{Serialize, Serializer};
@@ -44,6 +44,17 @@ pub fn msisdn(field: &'static str, text: &str) -> Result<Msisdn, Problem> {
     parse_as::<mpss_values::PhoneNumber>(field, text)
 }
 
+/// Parses a subscriber number in a file or from a network, in any notation.
+pub fn lenient_msisdn(field: &'static str, text: &str) -> Result<Msisdn, Problem> {
+    Msisdn::parse_lenient(text).map_or_else(|| msisdn(field, text), Ok)
+}
+
+/// Parses a SHA-256 digest, in any form that common tools print.
+pub fn sha256(field: &'static str, text: &str) -> Result<[u8; 32], Problem> {
+    mpss_domain::base::hex_digest::parse_sha256(text)
+        .ok_or_else(|| Problem::field(ErrorCode::InvalidValue, field, "a SHA-256 digest as 64 hexadecimal digits"))
+}
+
 /// Parses an id.
 pub fn id<T: FromStr<Err = IdError>>(field: &'static str, text: &str) -> Result<T, Problem> {
     text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidId, field, detail))
@@ -76,10 +87,8 @@ pub fn ungrouped(text: &str) -> Zeroizing<String> {
 
 /// Parses a bank account number of 8 to 32 digits, which may be grouped. The error never echoes the input.
 pub fn bank_account(field: &'static str, text: &str) -> Result<Zeroizing<String>, Problem> {
-    // An account number has no check digit, so the `.00` of a spreadsheet would make it another valid number.
-    let has_point = text.chars().any(|character| half_width(character) == '.');
     let digits = ungrouped(text);
-    if !has_point && (8..=32).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit()) {
+    if (8..=32).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit()) {
         Ok(digits)
     } else {
         Err(Problem::field(ErrorCode::InvalidValue, field, "an account number has 8 to 32 digits"))

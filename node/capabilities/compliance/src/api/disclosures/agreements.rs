@@ -15,6 +15,7 @@ use mpss_domain::command::{AcceptServiceAgreement, PublishServiceAgreement};
 use mpss_domain::compliance::disclosures::{AgreementText, ServiceAgreement};
 use mpss_domain::{BusinessDay, Command, Refusal, State as ProvinceState};
 use mpss_http::approval::{OperationResult, operation_result};
+use mpss_http::validation::field;
 use mpss_http::validation::text::text;
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
@@ -170,10 +171,7 @@ async fn accept(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let key = call.key()?;
     let msisdn = call.msisdn()?;
     let consent = call.json::<ServiceAgreementConsent>()?;
-    let mut sha256 = [0; 32];
-    hex::decode_to_slice(&consent.sha256, &mut sha256).map_err(|_| {
-        Problem::field(ErrorCode::InvalidValue, "sha256", "must be the version's 64 hexadecimal digits")
-    })?;
+    let sha256 = field::sha256("sha256", &consent.sha256)?;
     api.admit(call.source(), msisdn.number())?;
     let command = AcceptServiceAgreement { msisdn, version: consent.version, sha256 };
     let reply = api.propose(call.request(key, &consent), Command::AcceptServiceAgreement(Box::new(command))).await?;

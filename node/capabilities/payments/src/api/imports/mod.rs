@@ -165,8 +165,7 @@ async fn start(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 async fn allow_keys(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: ImportKeysRequest = call.json()?;
-    let mut sp_file = [0; 32];
-    hex::decode_to_slice(&input.sha256, &mut sp_file).map_err(|_| cells::invalid("sha256", "64 hexadecimal digits"))?;
+    let sp_file = field::sha256("sha256", &input.sha256)?;
     submit(&api, call.request(key, &sp_file), Command::ApproveImportKeys(ApproveImportKeys { sp_file }), None).await
 }
 
