@@ -9,6 +9,7 @@
 use std::io;
 use std::time::Duration;
 
+use mpss_domain::base::notation::without_byte_order_mark;
 use mpss_traces::{Span, TRACEPARENT};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -16,6 +17,8 @@ use serde::de::DeserializeOwned;
 pub mod alarm_webhook;
 pub mod bank;
 pub mod cdr_push;
+mod connection;
+pub mod diameter;
 pub mod forward_proxy;
 pub mod fuzz;
 pub mod identity;
@@ -72,6 +75,9 @@ pub enum NoResponse {
     /// The response exceeds the size limit.
     #[error("the response exceeds {RESPONSE_BYTES_MAX} bytes")]
     TooLong,
+    /// The response has a 2xx status, but its body reports this error code.
+    #[error("the receiver responds with errcode {0}; a chat robot needs an adapter (docs/how-to/alarms.md)")]
+    ErrorCode(i64),
 }
 
 impl NoResponse {
@@ -120,7 +126,7 @@ async fn read_json<A: DeserializeOwned>(request: reqwest::RequestBuilder) -> Res
 
 /// Parses JSON, ignoring the byte order mark that some servers prepend.
 fn parse_json<A: DeserializeOwned>(bytes: &[u8]) -> serde_json::Result<A> {
-    serde_json::from_slice(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes))
+    serde_json::from_slice(without_byte_order_mark(bytes))
 }
 
 /// Sends a request and returns the body of a 2xx response, up to the size limit.

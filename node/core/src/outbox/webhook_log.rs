@@ -44,7 +44,9 @@ impl AttemptResult {
     pub(super) fn of_error(error: &NoResponse) -> Self {
         match error {
             NoResponse::Status(status) | NoResponse::Throttled(status, _) => Self::HttpError(*status),
-            NoResponse::InvalidJson(_) | NoResponse::SoapError(_) | NoResponse::TooLong => Self::InvalidResponse,
+            NoResponse::InvalidJson(_) | NoResponse::SoapError(_) | NoResponse::TooLong | NoResponse::ErrorCode(_) => {
+                Self::InvalidResponse
+            }
             NoResponse::Transport(error) if error.is_timeout() => Self::TimedOut,
             NoResponse::Transport(_) | NoResponse::Forbidden(_) => Self::ConnectionFailed,
         }

@@ -52,7 +52,7 @@ impl Target {
                 let body = json!({ "event": event, "key": key, "province": province, "sent_by": context.number, "alarm": alarm });
                 webhook.send(body.to_string().into_bytes()).await.map_err(|error| Failure {
                     reason: error.to_string(),
-                    is_rejection: matches!(error, NoResponse::Status(400..500)),
+                    is_rejection: matches!(error, NoResponse::Status(400..500) | NoResponse::ErrorCode(_)),
                 })
             }
             Self::Snmp(traps) => {
