@@ -215,6 +215,7 @@ fn may_use_reserve(command: &Command) -> bool {
             | Command::RecordHold(_)
             | Command::RecordPayment(_)
             | Command::AbandonPayment(_)
+            | Command::ClosePhoneOrder(_)
             | Command::CapturePayment(_)
             | Command::RecordCapture(_)
             | Command::ReversePayment(_)

@@ -24,7 +24,7 @@ use crate::orders::confirmation::request::Reason;
 use crate::orders::confirmation::{self, Confirmation, StepUpSubject};
 use crate::orders::pay_request::{PayRequest, PaymentKind};
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::{debit, partner_returns, progress, refund, reversal, unpaid};
+use crate::orders::{by_phone, debit, partner_returns, progress, refund, reversal, unpaid};
 use crate::quotas::Owner;
 use crate::rails::payment_calls;
 use crate::state::State;
@@ -89,7 +89,8 @@ fn replay_payment(stored: &Payment, request: &PayRequest) -> Result<Outcome, Ref
 /// # Errors
 /// In this order: [`Refusal::PaymentMismatch`] if the id's issuer is not the serving province, or is this province; for
 /// a known id, the stored result, [`Refusal::PaymentMismatch`] or [`Refusal::AlreadyReversed`];
-/// [`Refusal::RequestTooOld`]; [`Refusal::QuotaExceeded`]; then the checks of amount, connection, number and scope, and steps 7 to 11 of
+/// [`Refusal::RequestTooOld`]; [`Refusal::QuotaExceeded`]; then the checks of amount, connection, number and scope,
+/// [`by_phone::steps::check_open`], and steps 7 to 11 of
 /// [`crate::orders::purchase`]; last, the location. From the amount on, a refusal is stored under the payment id unless
 /// it is transient.
 /// A retry with a payment code gets the same response although the code is used.
@@ -110,7 +111,11 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
         return Err(Refusal::RequestTooOld);
     }
     unpaid::check_new(state, request)?;
-    match try_pay(state, request) {
+    let result = try_pay(state, request);
+    if let PaymentKind::ByPhone(key) = request.kind {
+        by_phone::steps::payment_requested(state, key, request.payment, result.as_ref().err().copied());
+    }
+    match result {
         Err(refusal) if !refusal.is_transient() => {
             let row = declined(state, request, refusal);
             unpaid::close(state, request.payment, row);
@@ -128,7 +133,7 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
 
 fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     let may_be_free = match &request.kind {
-        PaymentKind::Plain | PaymentKind::Code(_) => true,
+        PaymentKind::Plain | PaymentKind::ByPhone(_) | PaymentKind::Code(_) => true,
         PaymentKind::Confirmed { confirmation: terms, .. } => !terms.reserve,
         PaymentKind::Hold | PaymentKind::Bill { .. } | PaymentKind::Sign => false,
     };
@@ -153,6 +158,10 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
     let &PayRequest { payment, serving, msisdn, account, amount, .. } = request;
     let authorization = match request.kind {
         PaymentKind::Plain | PaymentKind::Hold | PaymentKind::Sign => Authorization::Password(request.password_check),
+        PaymentKind::ByPhone(key) => {
+            by_phone::steps::check_open(state, key, msisdn)?;
+            Authorization::Password(request.password_check)
+        }
         PaymentKind::Bill { customer, without_password } => {
             Authorization::Bill(customer, (!without_password).then_some(request.password_check))
         }
@@ -206,7 +215,7 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
 fn request_step_up(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> {
     let subject = match request.kind {
         PaymentKind::Bill { customer, .. } => StepUpSubject::Bill(customer),
-        PaymentKind::Plain | PaymentKind::Hold => StepUpSubject::Purchase,
+        PaymentKind::Plain | PaymentKind::ByPhone(_) | PaymentKind::Hold => StepUpSubject::Purchase,
         // A confirmation would skip the rules of any other kind.
         _ => return Err(Refusal::StepUpUnavailable),
     };

@@ -9,6 +9,7 @@ use crate::base::money::Money;
 use crate::fulfilment::bills::BillCustomer;
 use crate::fulfilment::payment_codes::PaymentCode;
 use crate::number_plan::visibility::Scope;
+use crate::orders::by_phone::PhoneOrderKey;
 use crate::orders::confirmation::ConfirmationRequest;
 
 /// A payment request from a serving province to the payer's home province.
@@ -65,4 +66,6 @@ pub enum PaymentKind {
     },
     /// Like `Plain`, at a printed sign; the daily limit for signs also applies.
     Sign,
+    /// Like `Plain`, for the order by SMS or voice that the home province has opened under this key.
+    ByPhone(PhoneOrderKey),
 }

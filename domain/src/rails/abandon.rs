@@ -6,11 +6,13 @@ use crate::accounting::events as accounting;
 use crate::accounting::events::PayableChange;
 use crate::accounts::movement::{self, OpenOrders};
 use crate::base::ids::{AnyId, CallId, PaymentId, ReversalId};
+use crate::base::refusal::Refusal;
 use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
+use crate::orders::by_phone;
 use crate::orders::payment::PaymentStatus;
 use crate::rails;
-use crate::rails::call::{CallStep, Phase, Subject};
+use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::payment_calls::{self, account_of, order_of};
 use crate::rails::subjects::{self, CallOutcome};
 use crate::sms::templates::SmsContent;
@@ -27,15 +29,20 @@ pub(crate) fn supersede(state: &mut State, id: CallId) {
         subjects::on_call_final(state, id, CallOutcome::Abandoned);
         return;
     }
-    let rail = call.rail;
     let subject = call.subject;
-    let amount = call.amount;
-    let original = call.as_original();
     rails::calls::finish_call(state, id, Phase::Superseded, "");
     mutant!(UnknownNotReversed, return subjects::on_call_final(state, id, CallOutcome::Abandoned));
     mutant!(CollectionRetriedUnreversed if matches!(subject, Subject::Collection(_)), return mutant_fail(state, id));
-    rails::calls::add_call(state, Permit::COMPENSATION, rail, CallStep::Undo, subject, amount, Some(original));
+    add_undo(state, id);
     subjects::on_call_final(state, id, CallOutcome::Abandoned);
+}
+
+/// Adds the call that reverses the final authorization `id`.
+pub(super) fn add_undo(state: &mut State, id: CallId) {
+    let call = state.call(id).expect("the caller has found it");
+    let &Call { rail, subject, amount, .. } = call;
+    let original = Some(call.as_original());
+    rails::calls::add_call(state, Permit::COMPENSATION, rail, CallStep::Undo, subject, amount, original);
 }
 
 /// Reverses a pending, held or captured payment on an external rail.
@@ -69,6 +76,7 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
     }
     match before {
         PaymentStatus::Pending => {
+            by_phone::steps::payment_failed(state, id, Refusal::Unresolved);
             let authorization = state.calls_of(id).find(|call| call.step.is_authorization() && !call.phase.is_final());
             if let Some(call) = authorization.map(|call| call.id) {
                 supersede(state, call);
@@ -84,7 +92,7 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
                 amount,
                 amount,
             );
-            let hold = payment_calls::call_of(state, id, CallStep::Hold).map(crate::rails::call::Call::as_original);
+            let hold = payment_calls::call_of(state, id, CallStep::Hold).map(Call::as_original);
             rails::calls::add_call(
                 state,
                 Permit::COMPENSATION,
@@ -106,7 +114,7 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
                 amount,
             );
             let step = if row.rail.profile().voids { CallStep::Void } else { CallStep::Refund };
-            let original_debit = payment_calls::debit_call(state, id).map(crate::rails::call::Call::as_original);
+            let original_debit = payment_calls::debit_call(state, id).map(Call::as_original);
             rails::calls::add_call(
                 state,
                 Permit::COMPENSATION,

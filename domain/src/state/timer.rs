@@ -90,6 +90,8 @@ pub(crate) enum TimerKind {
     AgreementNotices,
     /// An SP's held refunds are compared with its funds.
     HeldRefunds(crate::base::ids::SpId),
+    /// No payment was accepted for an order by SMS or voice: gives it up.
+    PhoneOrderExpiry(crate::orders::by_phone::PhoneOrderKey),
 }
 
 /// All timers, ordered by due time.

@@ -5,8 +5,8 @@
 //!                                   └─ wrong: repeat the prompt up to the attempt limit, then hang up
 //! ```
 
-use mpss_domain::Refusal;
 use mpss_domain::accounts::Language;
+use mpss_domain::{ProvinceId, Refusal};
 use serde::{Deserialize, Serialize};
 
 use super::functions::{CallOperation, Entered, EntryResult, Function, Input};
@@ -86,6 +86,16 @@ pub enum InputResult {
     Run(CallState, CallOperation),
 }
 
+impl InputResult {
+    /// Returns the language of the call after the input.
+    pub const fn language(&self) -> Language {
+        match self {
+            Self::CallStep(next) => next.language,
+            Self::Run(call_state, _) => call_state.language,
+        }
+    }
+}
+
 /// Configuration of the menu.
 #[derive(Debug, Clone, Copy)]
 pub struct MenuOptions {
@@ -118,11 +128,7 @@ pub fn handle_input(call_state: CallState, digits: &str, options: MenuOptions) -
     match (call_state.position, digits) {
         (MenuPosition::Language, "1") => go_to(MenuPosition::Menu, Language::Chinese),
         (MenuPosition::Language, "2") => go_to(MenuPosition::Menu, Language::English),
-        (MenuPosition::Menu, "0") if options.operator => InputResult::CallStep(CallStep {
-            prompts: vec![PromptPart::Say(Sentence::PutThrough)],
-            language,
-            action: NextAction::Transfer,
-        }),
+        (MenuPosition::Menu, "0") if options.operator => InputResult::CallStep(transfer(language)),
         (MenuPosition::Language | MenuPosition::Menu, BACK) => not_understood(),
         (_, BACK) => go_to(MenuPosition::Menu, language),
         (MenuPosition::Entry(function, input), digits) => {
@@ -200,20 +206,26 @@ fn advance(prompts: Vec<PromptPart>, call_state: CallState, options: MenuOptions
     prompt(prompts, next, options)
 }
 
-/// Ends the call of a number that this province does not serve. `home` is its home province, if it belongs to this
-/// operator.
-pub fn refer_to_home(language: Language, home: Option<String>) -> CallStep {
-    let prompts = match home {
-        Some(province) => {
-            vec![
-                PromptPart::Say(Sentence::HomeElsewhere),
-                PromptPart::Digits(province),
-                PromptPart::Say(Sentence::CallHome),
-            ]
-        }
-        None => vec![PromptPart::Say(Sentence::NoSubscriber)],
-    };
-    goodbye(prompts, language)
+/// Transfers the call to a person.
+pub fn transfer(language: Language) -> CallStep {
+    CallStep { prompts: vec![PromptPart::Say(Sentence::PutThrough)], language, action: NextAction::Transfer }
+}
+
+/// Names the home province of another province's subscriber, and then transfers the call or ends it.
+pub fn refer_to_home(language: Language, home: ProvinceId, options: MenuOptions) -> CallStep {
+    let referral = [
+        PromptPart::Say(Sentence::HomeElsewhere),
+        PromptPart::Digits(home.to_string()),
+        PromptPart::Say(Sentence::CallHome),
+    ];
+    let mut next = if options.operator { transfer(language) } else { goodbye(Vec::new(), language) };
+    next.prompts.splice(..0, referral);
+    next
+}
+
+/// Tells a caller who is no subscriber where to get help, and ends the call.
+pub fn turn_away(language: Language) -> CallStep {
+    goodbye(vec![PromptPart::Say(Sentence::NoSubscriber), PromptPart::Say(Sentence::CallFromOwnPhone)], language)
 }
 
 /// Ends a call that has reached the step limit, after playing the result of `next`.

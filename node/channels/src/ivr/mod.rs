@@ -3,7 +3,7 @@
 //!
 //! ```text
 //!  step ─▶ local number? ─▶ state (kept by the gateway) + digits ─▶ menu ─▶ Next ──────────────▶ prompts
-//!             └─no: names the home province                             └─▶ operation ─▶ after ─────┘
+//!             └─no: transfer to the call centre                         └─▶ operation ─▶ after ─────┘
 //! ```
 //!
 //! Nodes store no call state. The idempotency key of an operation is derived from the call id and the step number, so a
@@ -19,7 +19,7 @@ use mpss_core::self_service::{OperationResult, Requester, SelfService, home_prov
 use mpss_domain::accounts::Language;
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::support::work_orders::CallTarget;
-use mpss_domain::{Channel, Command, Msisdn, Outcome, Reply, Request, WorkOrderId, command};
+use mpss_domain::{Channel, Command, Msisdn, Outcome, ProvinceId, Reply, Request, WorkOrderId, command};
 use sha2::{Digest, Sha256};
 
 pub mod functions;
@@ -57,6 +57,16 @@ pub struct StepResult {
     pub extension: Option<String>,
 }
 
+/// The origin of a call.
+enum Calling {
+    /// A number of this province.
+    Local(Msisdn),
+    /// A number of this operator in another province.
+    Visitor(ProvinceId),
+    /// Another operator's number, a fixed line, or a withheld number.
+    Stranger,
+}
+
 impl From<CallStep> for StepResult {
     fn from(next: CallStep) -> Self {
         Self { next, reply: None, work_order: None, extension: None }
@@ -85,17 +95,19 @@ impl IvrEngine {
             None => InputResult::CallStep(menu::first_step(options)),
             Some(call_state) => menu::handle_input(call_state, digits, options),
         };
-        let result = match input {
-            // The language must be known before a caller is referred to another province.
-            InputResult::CallStep(next) if next.prompts_for(MenuPosition::Language) => next.into(),
-            InputResult::CallStep(next) => match self.redirect(of.caller, next.language)? {
-                None if next.action == NextAction::Transfer => Box::pin(self.route_call(of, next, options)).await,
-                referral => referral.unwrap_or(next).into(),
-            },
-            InputResult::Run(call_state, operation) => match self.redirect(of.caller, call_state.language)? {
-                Some(next) => next.into(),
-                None => self.run_operation(of, call_state, operation, options).await?,
-            },
+        let result = match (self.identify(of.caller)?, input) {
+            (Calling::Stranger, input) if options.operator => menu::transfer(input.language()).into(),
+            // The language must be known before a caller is referred elsewhere.
+            (_, InputResult::CallStep(next)) if next.prompts_for(MenuPosition::Language) => next.into(),
+            (Calling::Stranger, input) => menu::turn_away(input.language()).into(),
+            (Calling::Visitor(home), input) => menu::refer_to_home(input.language(), home, options).into(),
+            (Calling::Local(caller), InputResult::CallStep(next)) if next.action == NextAction::Transfer => {
+                Box::pin(self.route_call(of, caller, next, options)).await
+            }
+            (Calling::Local(_), InputResult::CallStep(next)) => next.into(),
+            (Calling::Local(caller), InputResult::Run(call_state, operation)) => {
+                self.run_operation(of, caller, call_state, operation, options).await?
+            }
         };
         if of.step < self.context.settings.ivr.call_steps_max {
             return Ok(result);
@@ -113,21 +125,29 @@ impl IvrEngine {
         MenuOptions { language, operator: !settings.operator.is_empty(), attempts_max: settings.entry_attempts_max }
     }
 
-    /// Returns the final step for a caller that this province does not serve, or `None` for a local subscriber.
-    fn redirect(&self, caller: Msisdn, language: Language) -> Result<Option<CallStep>, RequestError> {
+    fn identify(&self, caller: Option<Msisdn>) -> Result<Calling, RequestError> {
+        let Some(caller) = caller else { return Ok(Calling::Stranger) };
         if self.context.replica.read(|state| state.plan().epoch) == 0 {
             return Err(RequestError::Unavailable("no number plan is installed yet".into()));
         }
-        let home = home_province(&self.context, caller);
-        let is_here = home == Some(self.context.province);
-        Ok((!is_here).then(|| menu::refer_to_home(language, home.map(|province| province.to_string()))))
+        Ok(match home_province(&self.context, caller) {
+            Some(home) if home == self.context.province => Calling::Local(caller),
+            Some(home) => Calling::Visitor(home),
+            None => Calling::Stranger,
+        })
     }
 
     /// Opens the work order of a call that asks for an agent. Returns `transfer` with its destination, or else the
     /// promise of a call-back, followed by the main menu.
-    async fn route_call(&self, of: &StepId<'_>, transfer: CallStep, options: MenuOptions) -> StepResult {
-        let command = Command::RequestCall(command::RequestCall { msisdn: of.caller });
-        let reply = self.context.propose(&request(of, "RequestCall"), command).await.ok();
+    async fn route_call(
+        &self,
+        of: &StepId<'_>,
+        caller: Msisdn,
+        transfer: CallStep,
+        options: MenuOptions,
+    ) -> StepResult {
+        let command = Command::RequestCall(command::RequestCall { msisdn: caller });
+        let reply = self.context.propose(&request(of, caller, "RequestCall"), command).await.ok();
         // Callers need a person most when the province cannot commit, so any failure leads to the call centre.
         let Some(Outcome::CallRouted(routing)) = reply.as_ref().map(|reply| reply.outcome.clone()) else {
             return transfer.into();
@@ -152,13 +172,14 @@ impl IvrEngine {
     async fn run_operation(
         &self,
         of: &StepId<'_>,
+        caller: Msisdn,
         mut call_state: CallState,
         operation: CallOperation,
         options: MenuOptions,
     ) -> Result<StepResult, RequestError> {
         let function = operation.function;
         let (mut reply, say) = (None, PromptPart::Say);
-        let result = match self.execute(of, call_state.language, operation).await {
+        let result = match self.execute(of, caller, call_state.language, operation).await {
             Ok(OperationResult::Applied(applied)) => {
                 let prompts = results::of_change(function, &applied.outcome);
                 reply = Some(applied);
@@ -172,7 +193,9 @@ impl IvrEngine {
                 }
                 Ok(results::of_reply(&response))
             }
-            Err(RequestError::Refused { refusal, .. }) => Err(PromptPart::Refused(refusal)),
+            Ok(OperationResult::NotBought { refusal, .. }) | Err(RequestError::Refused { refusal, .. }) => {
+                Err(PromptPart::Refused(refusal))
+            }
             Err(RequestError::Malformed { code: "weak_password", .. }) => Err(say(Sentence::WeakPassword)),
             Err(error) => return Err(error),
         };
@@ -182,14 +205,15 @@ impl IvrEngine {
     async fn execute(
         &self,
         of: &StepId<'_>,
+        caller: Msisdn,
         language: Language,
         CallOperation { function, operation, password }: CallOperation,
     ) -> Result<OperationResult, RequestError> {
-        let request = request(of, &format!("{function:?}"));
+        let request = request(of, caller, &format!("{function:?}"));
         if let Some(password) = password {
-            Box::pin(self.home.check_password(request.clone(), of.caller, password)).await?;
+            Box::pin(self.home.check_password(request.clone(), caller, password)).await?;
         }
-        let by = Requester { msisdn: of.caller, language, channel: Channel::Ivr, received_in: self.context.province };
+        let by = Requester { msisdn: caller, language, channel: Channel::Ivr, received_in: self.context.province };
         self.service.execute(by, request, operation).await
     }
 }
@@ -202,14 +226,14 @@ impl CallStep {
 
 /// Returns the request of a step, on behalf of the calling subscriber. The digits are not part of its digest, so a step
 /// is applied once and its response never changes.
-fn request(of: &StepId<'_>, operation: &str) -> CallerRequest {
+fn request(of: &StepId<'_>, caller: Msisdn, operation: &str) -> CallerRequest {
     let mut digest = Sha256::new();
     digest.update(b"mpss-ivr-step");
     of.write(|part| digest.update(part));
     let key = u128::from_be_bytes(digest.finalize()[..16].try_into().expect("SHA-256 has 32 bytes"));
     let content = Sha256::new().chain_update(b"mpss-ivr-operation").chain_update(operation).finalize();
     let id = Request { key, content: u64::from_be_bytes(content[..8].try_into().expect("SHA-256 has 32 bytes")) };
-    let caller = Caller::new(CallerIdentity::Subscriber(of.caller), AuthMethod::CallingNumber);
+    let caller = Caller::new(CallerIdentity::Subscriber(caller), AuthMethod::CallingNumber);
     // The calling number of a voice call can be forged.
     CallerRequest::new(Caller { proven_number: None, ..caller }, id)
 }

@@ -73,6 +73,9 @@ sentences! {
     HomeElsewhere = "home_elsewhere" "本号码的归属省为" "The home province of this number is";
     CallHome = "call_home" "请拨打归属省的服务号码。" "Please call the service number of that province.";
     NoSubscriber = "no_subscriber" "本号码不能使用本服务。" "This service is not available for this number.";
+    CallFromOwnPhone = "call_from_own_phone"
+        "请使用已开通本服务的手机拨打，且不要隐藏号码。如手机丢失，请致电运营商客服或前往营业厅挂失。"
+        "Please call from the phone that has the account, without hiding its number. If you have lost it, report the loss to your operator's customer service or at one of its shops.";
     MoneyMenu = "money_menu"
         "充值卡充值请按1，银行卡充值请按2，转账请按3，返回请按星号键。"
         "To top up by recharge card, press 1. From your bank card, 2. To transfer money, 3. To go back, press star.";

@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use super::functions::{Function, Input};
 use super::menu::{
     CallState, CallStep, InputResult, MenuOptions, MenuPosition, NextAction, after_operation, end_at_step_limit,
-    first_step, handle_input, refer_to_home,
+    first_step, handle_input, refer_to_home, turn_away,
 };
 use super::prompts::{PromptPart, Sentence};
 use super::token::{StepId, sign_state, verify_state};
@@ -173,17 +173,19 @@ fn call_ends_at_the_attempt_limit() {
 
 #[test]
 fn visitor_is_referred_to_the_home_province() {
-    let visitor = refer_to_home(Language::Chinese, Some("51".into()));
+    let home = "51".parse().unwrap();
+    let transferred = refer_to_home(Language::Chinese, home, OFFER);
+    assert_eq!(describe(&transferred), "home_elsewhere digits call_home put_through -> Transfer");
+    let visitor = refer_to_home(Language::Chinese, home, MenuOptions { operator: false, ..OFFER });
     assert_eq!(describe(&visitor), "home_elsewhere digits call_home goodbye -> HangUp");
     assert_eq!(visitor.prompts[1].text(Language::Chinese), "51");
-    assert_eq!(describe(&refer_to_home(Language::English, None)), "no_subscriber goodbye -> HangUp");
 }
 
 #[test]
 fn last_result_is_announced_at_the_step_limit() {
     let done = after_operation(at(FREEZE), Ok(vec![PromptPart::Say(Sentence::AccountFrozen)]), OFFER);
     assert_eq!(describe(&end_at_step_limit(done)), "account_frozen call_too_long goodbye -> HangUp");
-    let ended = refer_to_home(Language::Chinese, None);
+    let ended = turn_away(Language::Chinese);
     assert_eq!(end_at_step_limit(ended.clone()), ended);
 }
 
@@ -201,13 +203,13 @@ fn every_sentence_has_a_unique_id_and_both_languages() {
     }
 }
 
-fn of<'a>(gateway: &'a str, call: &'a str, called: &'a str, (caller, started_at, step): (u64, u64, u32)) -> StepId<'a> {
-    StepId { gateway, call, caller: Msisdn::new(caller).unwrap(), called, started_at, step }
+fn of<'a>(gateway: &'a str, call: &'a str, (caller, started_at, step): (u64, u64, u32)) -> StepId<'a> {
+    StepId { gateway, call, caller: Some(Msisdn::new(caller).unwrap()), started_at, step }
 }
 
 #[test]
 fn token_is_valid_for_one_step_of_one_call() {
-    let (key, own) = ([7; 32], of("gz", "c-1", "10001", (18_900_000_001, 1_000, 2)));
+    let (key, own) = ([7; 32], of("gz", "c-1", (18_900_000_001, 1_000, 2)));
     for position in POSITIONS {
         for language in [Language::Chinese, Language::English] {
             let call_state = CallState { attempts: 2, ..CallState::at(position, language) };
@@ -219,13 +221,13 @@ fn token_is_valid_for_one_step_of_one_call() {
     let state = r#"{"position":"Menu","language":"Chinese","attempts":0,"entered":{"amount":0,"daily":0}}"#;
     assert_eq!(serde_json::from_str::<CallState>(state).unwrap(), at(MenuPosition::Menu));
     for other in [
-        of("sz", "c-1", "10001", (18_900_000_001, 1_000, 2)),
-        of("gz", "c-2", "10001", (18_900_000_001, 1_000, 2)),
-        of("gzc", "-1", "10001", (18_900_000_001, 1_000, 2)),
-        of("gz", "c-1", "10002", (18_900_000_001, 1_000, 2)),
-        of("gz", "c-1", "10001", (18_900_000_002, 1_000, 2)),
-        of("gz", "c-1", "10001", (18_900_000_001, 1_001, 2)),
-        of("gz", "c-1", "10001", (18_900_000_001, 1_000, 3)),
+        of("sz", "c-1", (18_900_000_001, 1_000, 2)),
+        of("gz", "c-2", (18_900_000_001, 1_000, 2)),
+        of("gzc", "-1", (18_900_000_001, 1_000, 2)),
+        StepId { caller: None, ..own },
+        of("gz", "c-1", (18_900_000_002, 1_000, 2)),
+        of("gz", "c-1", (18_900_000_001, 1_001, 2)),
+        of("gz", "c-1", (18_900_000_001, 1_000, 3)),
     ] {
         assert_eq!(verify_state(&key, &other, &token), None, "{other:?}");
     }

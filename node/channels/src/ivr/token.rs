@@ -19,10 +19,8 @@ pub struct StepId<'a> {
     pub gateway: &'a str,
     /// The gateway's id of the call.
     pub call: &'a str,
-    /// The caller's number.
-    pub caller: Msisdn,
-    /// The number that was dialled; may be empty.
-    pub called: &'a str,
+    /// The caller's number; `None` if it is withheld or is not a mobile number of China.
+    pub caller: Option<Msisdn>,
     /// Start of the call, in ms since 1970.
     pub started_at: u64,
     /// Step number, starting at 1.
@@ -32,11 +30,11 @@ pub struct StepId<'a> {
 impl StepId<'_> {
     /// Passes an unambiguous encoding of all fields to `to`.
     pub fn write(&self, mut to: impl FnMut(&[u8])) {
-        for part in [self.gateway, self.call, self.called] {
+        for part in [self.gateway, self.call] {
             to(&(part.len() as u64).to_be_bytes());
             to(part.as_bytes());
         }
-        to(&self.caller.number().to_be_bytes());
+        to(&self.caller.map_or(0, Msisdn::number).to_be_bytes());
         to(&self.started_at.to_be_bytes());
         to(&self.step.to_be_bytes());
     }

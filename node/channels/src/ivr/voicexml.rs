@@ -16,7 +16,7 @@ pub const MEDIA_TYPE: &str = "application/voicexml+xml";
 const NAMESPACE: &str = "http://www.w3.org/2001/vxml";
 
 /// Form fields submitted with the next step.
-const FIELDS: &str = "caller called started_at step state digits";
+const FIELDS: &str = "caller started_at step state digits";
 
 /// The data of a VoiceXML document other than its prompts.
 pub struct FormData<'a> {
@@ -67,8 +67,7 @@ fn collect(xml: &mut XmlWriter, next: &CallStep, data: &FormData<'_>, state: &st
     let step = (data.step.step + 1).to_string();
     let timeout = format!("{}ms", data.timeout_ms);
     let values = [
-        ("caller", data.step.caller.to_string()),
-        ("called", data.step.called.to_owned()),
+        ("caller", data.step.caller.map_or_else(|| "anonymous".to_owned(), |caller| caller.to_string())),
         ("started_at", data.started_at.to_owned()),
         ("step", step),
         ("state", state.to_owned()),

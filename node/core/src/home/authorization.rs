@@ -2,6 +2,7 @@
 
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{CountReplay, PayRequest, PaymentKind};
+use mpss_domain::orders::by_phone::PhoneOrderKey;
 use mpss_domain::{AccountSelector, Command, Money, Msisdn, PasswordCheck, ProvinceId, Refusal, Reply, Request};
 use mpss_secrets::password::PaymentPassword;
 use mpss_secrets::password::authorization::{Authorization, PayerProof};
@@ -32,16 +33,40 @@ pub struct AgreedPayment {
     pub account: AccountSelector,
     /// The total in fen.
     pub amount: Money,
-    /// Whether it pays a bill. A paid bill allows further ones without a password, so the seller must not choose this.
-    pub is_bill: bool,
+    /// What it pays for.
+    pub subject: PaymentSubject,
+}
+
+/// What an authorized payment is for. The seller must not choose it.
+#[derive(Debug, Clone, Copy, serde::Serialize)]
+pub enum PaymentSubject {
+    /// A purchase on the web or through the API.
+    Purchase,
+    /// A bill, which allows further ones without a password.
+    Bill,
+    /// An order by SMS or voice, which can be paid only while it is open.
+    PhoneOrder,
+}
+
+/// Returns the key of the order by SMS or voice that has the idempotency key `key`.
+pub(crate) fn phone_order_key(msisdn: Msisdn, serving: ProvinceId, key: u128) -> PhoneOrderKey {
+    key_of(purchase(msisdn, serving, key))
+}
+
+const fn key_of(purchase: u128) -> PhoneOrderKey {
+    PhoneOrderKey((purchase >> 64) as u64)
+}
+
+fn purchase(msisdn: Msisdn, serving: ProvinceId, key: u128) -> u128 {
+    digest(&format!("mpss-authorized-purchase {msisdn} {serving} {key}"))
 }
 
 fn digest(text: &str) -> u128 {
     Sha256::digest(text)[..16].iter().fold(0, |bits, byte| bits << 8 | u128::from(*byte))
 }
 
-fn purpose(account: AccountSelector, is_bill: bool) -> u128 {
-    digest(&serde_json::json!([account, is_bill]).to_string())
+fn purpose(account: AccountSelector, subject: PaymentSubject) -> u128 {
+    digest(&serde_json::json!([account, subject]).to_string())
 }
 
 impl Home {
@@ -64,8 +89,8 @@ impl Home {
             msisdn,
             serving,
             amount_max: agreed.amount,
-            purpose: purpose(agreed.account, agreed.is_bill),
-            purchase: digest(&format!("mpss-authorized-purchase {msisdn} {serving} {key}")),
+            purpose: purpose(agreed.account, agreed.subject),
+            purchase: purchase(msisdn, serving, key),
             expires_ms: context.env.clock.real_ms() + VALID_MS,
             check: self.verify_current(caller, msisdn, password).await?,
         };
@@ -114,12 +139,19 @@ impl Home {
     pub(super) async fn pay_authorized(
         &self,
         caller: Caller,
-        pay: PayRequest,
+        mut pay: PayRequest,
         text: &str,
     ) -> Result<Reply, RequestError> {
         let terms = self.redeem(text, pay.msisdn, pay.serving)?;
-        let is_bill = matches!(pay.kind, PaymentKind::Bill { .. });
-        if pay.amount > terms.amount_max || purpose(pay.account, is_bill) != terms.purpose {
+        let subject = match pay.kind {
+            PaymentKind::Bill { .. } => PaymentSubject::Bill,
+            PaymentKind::Plain if terms.purpose == purpose(pay.account, PaymentSubject::PhoneOrder) => {
+                pay.kind = PaymentKind::ByPhone(key_of(terms.purchase));
+                PaymentSubject::PhoneOrder
+            }
+            _ => PaymentSubject::Purchase,
+        };
+        if pay.amount > terms.amount_max || purpose(pay.account, subject) != terms.purpose {
             return Err(invalid());
         }
         // As an idempotency key, the purchase admits one payment id, apart from those that a wrong password has ended.

@@ -7,7 +7,7 @@ use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{AccountKind, AccountSelector, Command, CommandEnvelope, Money, OrderId, Outcome, Refusal, command};
 use mpss_secrets::password::authorization::PayerProof;
 
-use super::authorization::AgreedPayment;
+use super::authorization::{AgreedPayment, PaymentSubject};
 use super::password_check::{Owner, propose_verified};
 use super::*;
 use crate::caller::Caller;
@@ -226,7 +226,8 @@ async fn home_province_follows_the_active_number_plan() {
 async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     let node = TestNode::start().await;
     let account = node.open(local(1), Money::yuan(100)).await;
-    let agreed = AgreedPayment { account: AccountSelector::Default, amount: Money::yuan(2), is_bill: false };
+    let agreed =
+        AgreedPayment { account: AccountSelector::Default, amount: Money::yuan(2), subject: PaymentSubject::Purchase };
     let authorize = async |digits: &str, serving| {
         node.home.authorize(&Caller::ANONYMOUS, 7, local(1), &password(digits), serving, agreed).await.unwrap()
     };
@@ -255,9 +256,10 @@ async fn authorization_allows_one_payment_of_its_amount_to_its_province() {
     };
     assert_eq!(pay(1, 2, &authorize("111112", sichuan()).await).await, "wrong_password");
     assert_eq!(pay(2, 2, &authorize(TEST_PASSWORD, ProvinceId::NATIONAL).await).await, "invalid");
-    for other in
-        [AgreedPayment { is_bill: true, ..agreed }, AgreedPayment { account: AccountSelector::Id(account), ..agreed }]
-    {
+    for other in [
+        AgreedPayment { subject: PaymentSubject::Bill, ..agreed },
+        AgreedPayment { account: AccountSelector::Id(account), ..agreed },
+    ] {
         let text = node
             .home
             .authorize(&Caller::ANONYMOUS, 7, local(1), &password(TEST_PASSWORD), sichuan(), other)

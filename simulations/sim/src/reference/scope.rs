@@ -30,7 +30,11 @@ impl Reference {
             },
             Command::Pay(request) => match request.kind {
                 PaymentKind::Plain | PaymentKind::Bill { .. } => true,
-                PaymentKind::Hold | PaymentKind::Code(_) | PaymentKind::Confirmed { .. } | PaymentKind::Sign => false,
+                PaymentKind::Hold
+                | PaymentKind::ByPhone(_)
+                | PaymentKind::Code(_)
+                | PaymentKind::Confirmed { .. }
+                | PaymentKind::Sign => false,
             },
             Command::ChangeAccount(_)
             | Command::CheckPassword(_)
@@ -136,6 +140,8 @@ impl Reference {
             | Command::SetWebhookUrl(_)
             | Command::RecordInboundSms(_)
             | Command::ReplyBySms(_)
+            | Command::OpenPhoneOrder(_)
+            | Command::ClosePhoneOrder(_)
             | Command::RequestAdmission(_)
             | Command::DecideAdmission(_)
             | Command::RenewDocument(_)

@@ -212,6 +212,7 @@ impl Province {
             Outcome::IncidentRefunded(_) => "incident refunded",
             Outcome::MembersSet(_) => "members set",
             Outcome::Terminal(_) => "terminal",
+            Outcome::PhoneOrderRefused(_) => "phone order refused",
             Outcome::Done => "done",
             Outcome::CredentialEnded => "credential ended",
             Outcome::NotInMemory => "not in memory",

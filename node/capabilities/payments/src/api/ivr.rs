@@ -15,14 +15,14 @@ use mpss_channels::ivr::token::{self, StepId};
 use mpss_channels::ivr::voicexml::{self, FormData};
 use mpss_channels::ivr::{IvrEngine, StepResult};
 use mpss_core::caller::CallerIdentity;
-use mpss_domain::LogTime;
+use mpss_domain::{LogTime, Msisdn};
 use mpss_http::problem::REPLAYED;
 use mpss_http::query::Query;
 use mpss_http::response::{self, LOG_INDEX};
 use mpss_http::validation::field;
 use mpss_http::validation::json::{Secret, Str};
 use mpss_http::{ErrorCode, Problem};
-use mpss_values::{CallAction, CallStatus, Input, PhoneNumber, PromptKind, Timestamp, WorkOrderId};
+use mpss_values::{CallAction, CallStatus, Input, PromptKind, Timestamp, WorkOrderId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -32,8 +32,6 @@ pub(super) fn routes() -> Vec<Route> {
 
 /// The maximum length of a call id, in bytes.
 const CALL_BYTES_MAX: usize = 64;
-/// The maximum length of the dialled number.
-const CALLED_DIGITS_MAX: usize = 20;
 /// The maximum number of keys in one entry: the longest PIN of a recharge card, and `#`.
 const KEYS_MAX: usize = 33;
 /// The maximum time by which the gateway's clock may be ahead of ours, in ms.
@@ -48,11 +46,12 @@ const FORM_FIELDS: &[&str] = &["caller", "called", "started_at", "step", "state"
 #[serde(deny_unknown_fields)]
 #[schema(as = IvrStep)]
 pub(crate) struct StepRequest<'a> {
-    /// The caller's phone number, as asserted by the gateway.
-    #[serde(borrow)]
-    #[schema(value_type = Input<PhoneNumber>)]
-    caller: Str<'a>,
-    /// The number that was dialled, up to 20 digits.
+    /// The calling number in any form that the network uses, such as `+8618912345678` or a SIP URI. A caller who is no
+    /// subscriber, or whose number is absent or withheld, is transferred to the call centre.
+    #[serde(borrow, default)]
+    #[schema(value_type = Option<String>, example = "18912345678")]
+    caller: Option<Str<'a>>,
+    /// The number that was dialled, in any form. All numbers have the same menu.
     #[serde(borrow, default)]
     #[schema(value_type = Option<String>, example = "10001")]
     called: Option<Str<'a>>,
@@ -65,7 +64,7 @@ pub(crate) struct StepRequest<'a> {
     #[serde(borrow, default)]
     #[schema(value_type = Option<String>)]
     state: Option<Str<'a>>,
-    /// The keys pressed: `0` to `9`, `*` and `#`. Empty after a timeout. They may be a payment password.
+    /// The keys pressed: `0` to `9`, `A` to `D`, `*` and `#`. Empty after a timeout. They may be a payment password.
     #[serde(borrow, default)]
     #[schema(value_type = Option<String>, format = Password, example = "1")]
     digits: Option<Secret<'a>>,
@@ -185,7 +184,10 @@ pub(crate) async fn step(State(api): State<ApiState>, call: ApiRequest) -> Handl
         json = call.json::<StepRequest<'_>>()?;
         parse_json(&json, gateway, call.param("call"))?
     };
-    api.admit(call.source(), parsed.of.caller.number())?;
+    // The step of any other caller proposes no command.
+    if let Some(caller) = parsed.of.caller {
+        api.admit(call.source(), caller.number())?;
+    }
     let step_result = advance_call(&api, &key, &parsed).await?;
     metrics::counter!("mpss_ivr_steps_total", "next" => action_of(step_result.next.action).to_string()).increment(1);
     Ok(step_response(&api, &call, &key, &parsed, &step_result))
@@ -285,8 +287,7 @@ impl ParsedStep<'_> {
 fn parse_json<'a>(input: &'a StepRequest<'_>, gateway: &'a str, call: &'a str) -> Result<ParsedStep<'a>, Problem> {
     let status = input.status.as_deref().unwrap_or(CallStatus::InProgress.name());
     let fields = Fields {
-        caller: input.caller.as_str(),
-        called: input.called.as_ref().map(Str::as_str),
+        caller: input.caller.as_ref().map(Str::as_str),
         started_at: input.started_at.as_str(),
         state: input.state.as_ref().map(Str::as_str),
         digits: input.digits.as_ref().map(Secret::reveal),
@@ -299,8 +300,7 @@ fn parse_form<'a>(form: &'a Query, gateway: &'a str, call: &'a str) -> Result<Pa
     let step = form.required("step")?;
     let step = step.parse().map_err(|_| Problem::field(ErrorCode::OutOfRange, "step", "an integer of at least 1"))?;
     let fields = Fields {
-        caller: form.required("caller")?,
-        called: form.get("called"),
+        caller: form.get("caller"),
         started_at: form.required("started_at")?,
         state: form.get("state").filter(|state| !state.is_empty()),
         digits: form.get("digits"),
@@ -311,8 +311,7 @@ fn parse_form<'a>(form: &'a Query, gateway: &'a str, call: &'a str) -> Result<Pa
 
 /// The raw fields of a step, from JSON or a form.
 struct Fields<'a> {
-    caller: &'a str,
-    called: Option<&'a str>,
+    caller: Option<&'a str>,
     started_at: &'a str,
     state: Option<&'a str>,
     digits: Option<&'a str>,
@@ -321,11 +320,7 @@ struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     fn checked(self, gateway: &'a str, call: &'a str, step: u32) -> Result<ParsedStep<'a>, Problem> {
-        let caller = field::msisdn("caller", self.caller)?;
-        let called = self.called.unwrap_or_default();
-        if called.len() > CALLED_DIGITS_MAX || !called.bytes().all(|byte| byte.is_ascii_digit()) {
-            return Err(Problem::field(ErrorCode::InvalidValue, "called", "up to 20 digits"));
-        }
+        let caller = self.caller.and_then(Msisdn::parse_lenient);
         if call.is_empty() || call.len() > CALL_BYTES_MAX || !call.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(Problem::field(ErrorCode::InvalidId, "call", "1 to 64 visible ASCII characters"));
         }
@@ -336,11 +331,14 @@ impl<'a> Fields<'a> {
         let ended = field::parse_as::<CallStatus>("status", self.status)? == CallStatus::Ended;
         let digits = self.digits.unwrap_or_default();
         // The form submits `?` if no grammar matched, which no menu accepts.
-        let is_key = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'*' | b'#' | b'?');
-        if digits.len() > KEYS_MAX || !digits.bytes().all(is_key) {
-            return Err(Problem::field(ErrorCode::InvalidValue, "digits", "up to 33 of 0 to 9, * and #"));
+        let is_key = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'A'..=b'D' | b'a'..=b'd' | b'*' | b'#' | b'?');
+        if !digits.bytes().all(is_key) {
+            return Err(Problem::field(ErrorCode::InvalidValue, "digits", "only 0 to 9, A to D, * and #"));
         }
-        let of = StepId { gateway, call, caller, called, started_at, step };
+        // A phone can send these, so they are a wrong entry and not a wrong request.
+        let is_unusable = digits.len() > KEYS_MAX || digits.bytes().any(|byte| byte.is_ascii_alphabetic());
+        let digits = if is_unusable { "?" } else { digits };
+        let of = StepId { gateway, call, caller, started_at, step };
         Ok(ParsedStep { of, started_at: self.started_at, state: self.state, digits, ended })
     }
 }

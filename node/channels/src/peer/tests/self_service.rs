@@ -109,7 +109,7 @@ async fn order_whose_payment_never_reaches_the_home_province_is_reported_as_refu
     });
     for _ in 0..2 {
         let (_, result) = peer.post_from(51, ORDERS_PATH, &order).await;
-        assert_eq!(result["number"], Refusal::RailUnavailable.number(), "{result}");
+        assert_eq!(result["number"], Refusal::Unresolved.number(), "{result}");
         peer.node.peers.behave(HomeFaults::Responds);
     }
     assert_eq!(peer.node.peers.records().movements, 0);

@@ -297,8 +297,6 @@ async fn invalid_step_names_the_field_without_echoing_digits() {
     let api = ivr_api().await;
     let call = api.start_call("c-1", local(1));
     for (field, value, code) in [
-        ("caller", json!("1"), "invalid_msisdn"),
-        ("called", json!("sip:1"), "invalid_value"),
         ("started_at", json!("yesterday"), "invalid_time"),
         ("step", json!(0), "out_of_range"),
         ("digits", json!("73916x"), "invalid_value"),
@@ -319,16 +317,88 @@ async fn invalid_step_names_the_field_without_echoing_digits() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn visitor_is_referred_home_and_unknown_caller_learns_nothing() {
+async fn visitor_is_referred_home_and_transferred() {
     let api = ivr_api().await;
     let (prompts, response) = api.enter_keys(&mut api.start_call("c-1", visitor(1)), &["1"]).await;
-    assert_eq!(prompts, ["home_elsewhere", "digits", "call_home", "goodbye"]);
-    assert_eq!((&response["prompts"][1]["value"], &response["next"]), (&json!("51"), &json!("hang_up")));
-    let (prompts, _) = api.enter_keys(&mut api.start_call("c-2", "13900000000"), &["2"]).await;
-    assert_eq!(prompts, ["no_subscriber", "goodbye"]);
+    assert_eq!(prompts, ["home_elsewhere", "digits", "call_home", "put_through"]);
+    assert_eq!((&response["prompts"][1]["value"], &response["transfer_to"]), (&json!("51"), &json!("10000")));
     let one = ivr_api_with(|settings| settings.ivr.languages = "english".into()).await;
     let (prompts, response) = one.enter_keys(&mut one.start_call("c-1", visitor(1)), &[]).await;
     assert_eq!((prompts[0].as_str(), &response["language"]), ("home_elsewhere", &json!("en-US")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn subscriber_gets_the_menu_with_any_network_form_of_both_numbers() {
+    let api = ivr_api().await;
+    api.account(1, 50).await;
+    let number = local(1);
+    for (caller, called) in [
+        (format!("0086{number}"), "10001"),
+        (format!("{number}"), "+8610001"),
+        (format!("+86{number}"), "tel:10001;phone-context=+86"),
+        (format!("86{number}"), "sip:ivr@ims.example"),
+        (format!("0{number}"), "*10001#"),
+        (format!("tel:+86{number};cpc=ordinary"), ""),
+        (format!("<sip:+86{number}@gd.ims.example;user=phone>"), "02010001"),
+    ] {
+        let mut call = api.start_call("c-1", &caller);
+        let mut body = call.body(None);
+        body["called"] = json!(called);
+        let first = api.execute(api.signed_step(&call.path(), &body, &KEY)).await.is(200).json();
+        call.step = 2;
+        call.state = first["state"].as_str().map(str::to_owned);
+        let (_, response) = api.enter_keys(&mut call, &["1", "1", TEST_PASSWORD]).await;
+        assert_eq!(response["prompts"][3]["value"], "50.00", "{caller}");
+    }
+}
+
+/// Calling numbers of no subscriber.
+const STRANGERS: [&str; 8] = [
+    "02038001234",
+    "anonymous",
+    "",
+    "13900000000",
+    "+14155550123",
+    "10000",
+    "\"Anonymous\" <sip:anonymous@anonymous.invalid>",
+    "');alert('",
+];
+
+#[tokio::test(start_paused = true)]
+async fn every_other_caller_is_transferred_at_once() {
+    let api = ivr_api().await;
+    let before = api.node.commands();
+    let call = api.start_call("c-1", "");
+    let bodies = STRANGERS.map(|from| api.start_call("c-1", from).body(None));
+    let without_number = json!({"started_at": call.started_at, "step": 1});
+    for body in bodies.into_iter().chain([without_number]) {
+        let response = api.execute(api.signed_step(&call.path(), &body, &KEY)).await.is(200).json();
+        assert_eq!((&response["next"], &response["transfer_to"]), (&json!("transfer"), &json!("10000")), "{body}");
+    }
+    assert_eq!(api.node.commands(), before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_caller_hears_where_to_get_help_if_there_is_no_call_centre() {
+    let api = ivr_api_with(|settings| settings.ivr.operator.clear()).await;
+    for from in STRANGERS {
+        let mut call = api.start_call("c-1", from);
+        let request = api.signed_step(&call.path(), &call.body(None), &KEY);
+        let xml = api.execute(request.header("accept", "application/voicexml+xml")).await.is(200).bytes;
+        assert!(!String::from_utf8_lossy(&xml).contains("alert"), "the number is not copied into a script");
+        let (prompts, response) = api.enter_keys(&mut call, &["2"]).await;
+        assert_eq!(prompts, ["no_subscriber", "call_from_own_phone", "goodbye"], "{from}");
+        assert_eq!(response["language"], "en-US");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn keys_that_no_menu_uses_are_a_wrong_entry() {
+    let api = ivr_api().await;
+    for keys in ["A", "1d#", &"1".repeat(100)] {
+        let (prompts, _) = api.enter_keys(&mut api.start_call("c-1", local(1)), &["1", keys]).await;
+        assert_eq!(prompts[0], "not_understood", "{keys}");
+    }
 }
 
 #[tokio::test(start_paused = true)]
