@@ -91,6 +91,8 @@ pub enum Partner {
     Isag,
     /// The ISMP.
     Ismp,
+    /// The online charging system, or the Diameter agents before it.
+    Ocs,
     /// The OpenID Connect provider.
     Oidc,
     /// The recharge platform.
@@ -107,13 +109,14 @@ pub enum Partner {
 
 impl Partner {
     /// All partners except additional banks.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Alarms,
         Self::Bank,
         Self::Billing,
         Self::Identity,
         Self::Isag,
         Self::Ismp,
+        Self::Ocs,
         Self::Oidc,
         Self::Recharge,
         Self::Smsc,
@@ -133,6 +136,7 @@ impl Partner {
             Self::Identity => "identity",
             Self::Isag => "isag",
             Self::Ismp => "ismp",
+            Self::Ocs => "ocs",
             Self::Oidc => "oidc",
             Self::Recharge => "recharge",
             Self::Smsc => "smsc",

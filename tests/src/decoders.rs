@@ -73,6 +73,7 @@ pub const ALL: &[Decoder] = &[
     Decoder::new("isag_message", mpss_channels::isag::fuzz::accepts),
     Decoder::new("smpp", mpss_gateways::smpp::fuzz::decodes),
     Decoder::new("smgp", mpss_gateways::smgp::fuzz::decodes),
+    Decoder::new("diameter", mpss_gateways::diameter::fuzz::decodes),
     Decoder::new("sms_command", mpss_core::sms::is_command),
     Decoder::new("snapshot_head", mpss_cluster::fuzz::snapshot_head),
     Decoder::new("snapshot_state", mpss_cluster::fuzz::snapshot_state).with_rounds(200).with_seeds(files::state_seeds),

@@ -7,6 +7,7 @@ use mpss_cluster::ApplyObserver;
 use mpss_domain::{BankName, ProvinceId, RailName};
 use mpss_gateways::bank::rail::BankRail;
 use mpss_gateways::bank::webhooks::BankWebhooks;
+use mpss_gateways::diameter::rail::OcsRail;
 use mpss_gateways::identity::IdentityLink;
 use mpss_gateways::ismp::IsmpRail;
 use mpss_gateways::rail::RailGateway;
@@ -38,8 +39,10 @@ pub struct BankClients {
 /// Clients of the external systems that hold subscribers' money or confirm their identity.
 #[derive(Clone, Default)]
 pub struct Rails {
-    /// The ISMP client. Without it no communication account can be opened.
+    /// The ISMP client. Without it or the OCS, no communication account can be opened.
     pub ismp: Option<Arc<IsmpRail>>,
+    /// The client of the online charging system.
+    pub ocs: Option<Arc<OcsRail>>,
     /// The client of the first bank.
     pub bank: Option<Arc<BankRail>>,
     /// The recharge platform client. Without it recharge cards cannot be used.
@@ -96,6 +99,7 @@ impl Rails {
             }
             RailName::Upp => self.upp.clone().map(|upp| upp as Arc<dyn RailGateway>),
             RailName::Recharge => self.recharge.clone().map(|recharge| recharge as Arc<dyn RailGateway>),
+            RailName::Ocs => self.ocs.clone().map(|ocs| ocs as Arc<dyn RailGateway>),
             // Payouts are made by file.
             RailName::Custody => None,
         }

@@ -4,7 +4,7 @@ use mpss_alarms::nation::{GoLiveChecklist, GoLiveItem};
 use mpss_domain::accounting::counterparty::Counterparty;
 use mpss_domain::base::time::DAY_MS;
 use mpss_domain::staff::{Actor, Role};
-use mpss_domain::{LogTime, ProvinceId, State};
+use mpss_domain::{LogTime, ProvinceId, RailName, State};
 
 use crate::context::Context;
 
@@ -111,6 +111,22 @@ fn of_finance(context: &Context, state: &State) -> Vec<GoLiveItem> {
     items.into_iter().flatten().collect()
 }
 
+/// Returns an item if the policy charges phone bills at another system than the settings provide.
+fn of_phone_bill(context: &Context, state: &State) -> Option<GoLiveItem> {
+    let (zh, en) = match (state.phone_bill_rail() == RailName::Ocs, context.rails.ocs.is_some()) {
+        (true, false) => (
+            "策略 rails.phone_bill 已设为 ocs，但本节点未接入在线计费系统，话费支付将失败。请配置 ocs.address。",
+            "The policy key rails.phone_bill is \"ocs\", but this node has no OCS, so payments by phone bill fail. Set ocs.address.",
+        ),
+        (false, true) => (
+            "已接入在线计费系统，但新的话费支付仍发往 ISMP。请将策略 rails.phone_bill 设为 ocs。",
+            "An OCS is connected, but new payments by phone bill go to the ISMP. Set the policy key rails.phone_bill to \"ocs\".",
+        ),
+        _ => return None,
+    };
+    Some(item("ocs", zh, en))
+}
+
 fn of_links(context: &Context, state: &State) -> Vec<GoLiveItem> {
     let settings = &context.settings;
     let is_province = !context.province.is_national();
@@ -126,6 +142,7 @@ fn of_links(context: &Context, state: &State) -> Vec<GoLiveItem> {
             "未接入 ISMP，无法确定用户所在省，漫游商品不能销售。请配置 rails.ismp_url。",
             "Without the ISMP, subscribers cannot be located, so roaming products are not sold. Set rails.ismp_url.",
         )),
+        of_phone_bill(context, state).filter(|_| is_province),
         is_detached.then(|| item(
             "nation",
             "本省已断开与全国平台的连接，不再接收号段表和全国黑名单。请在控制台恢复连接。",

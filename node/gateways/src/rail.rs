@@ -3,6 +3,7 @@
 //! ```text
 //!  Call (replicated) ──RailRequest──▶ RailGateway ──▶ the peer's protocol ──▶ CallResult
 //!                                      bank::rail     ISO 8583
+//!                                      diameter::rail Diameter credit control
 //!                                      ismp           JSON over HTTP
 //!                                      recharge       JSON over HTTP
 //!                                      upp_account    signed JSON over HTTP
@@ -13,10 +14,10 @@
 
 use std::time::Duration;
 
-use mpss_domain::Money;
 use mpss_domain::base::encrypted::EncryptedPin;
 use mpss_domain::corporate::customers::Mandate;
 use mpss_domain::rails::call::{Call, CallReport, CallResult};
+use mpss_domain::{Money, ProductId, ProvinceId, SpId};
 use mpss_runtime::BoxFuture;
 use mpss_secrets::card_cipher::CardCipher;
 
@@ -31,6 +32,27 @@ pub struct RailRequest {
     pub corporate: Option<Box<CorporateAccount>>,
     /// The company's part of a phone bill after this call, in fen, if the call changes that part.
     pub covered: Option<Money>,
+    /// What was sold, if the call belongs to a payment at the OCS.
+    pub sale: Option<Sale>,
+}
+
+/// What the payer's home province knows about a sale.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Sale {
+    /// The order is stored in this province.
+    Here {
+        /// The seller.
+        sp: SpId,
+        /// The product.
+        product: ProductId,
+    },
+    /// The order is stored in another province, or at the UPP.
+    Elsewhere {
+        /// The province that requested the payment.
+        serving: ProvinceId,
+        /// The product's title.
+        title: String,
+    },
 }
 
 /// A corporate customer's bank account. Its number stays encrypted until the gateway builds a message.

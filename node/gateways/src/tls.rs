@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -82,30 +83,39 @@ impl ClientTls {
             None => TcpStream::connect(destination).await?,
         };
         socket.set_nodelay(true)?;
-        let Some(address) = secure else { return Ok(split(Box::new(socket))) };
+        let local_ip = socket.local_addr()?.ip();
+        let Some(address) = secure else { return Ok(split(Box::new(socket), local_ip)) };
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
         let config = self.config.clone().ok_or_else(|| io::Error::other("no CA is trusted"))?;
         let stream = TlsConnector::from(config).connect(name, socket).await?;
-        Ok(split(Box::new(stream)))
+        Ok(split(Box::new(stream), local_ip))
     }
 }
 
-fn split(stream: Box<dyn Stream>) -> (Reader, Writer) {
-    let (reader, writer) = tokio::io::split(stream);
-    (reader, Writer(writer))
+fn split(stream: Box<dyn Stream>, local_ip: IpAddr) -> (Reader, Writer) {
+    let (reader, half) = tokio::io::split(stream);
+    (reader, Writer { half, local_ip })
 }
 
 /// The receiving half of a connection.
 pub(crate) type Reader = ReadHalf<Box<dyn Stream>>;
 
 /// The sending half of a connection.
-pub(crate) struct Writer(WriteHalf<Box<dyn Stream>>);
+pub(crate) struct Writer {
+    half: WriteHalf<Box<dyn Stream>>,
+    local_ip: IpAddr,
+}
 
 impl Writer {
+    /// Returns the address of this end of the connection.
+    pub(crate) const fn local_ip(&self) -> IpAddr {
+        self.local_ip
+    }
+
     /// Writes and flushes a message. TLS might otherwise hold it until the next one.
     pub(crate) async fn write_all(&mut self, message: &[u8]) -> io::Result<()> {
-        self.0.write_all(message).await?;
-        self.0.flush().await
+        self.half.write_all(message).await?;
+        self.half.flush().await
     }
 }

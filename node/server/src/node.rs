@@ -274,6 +274,9 @@ impl Node {
         drop([self.directory, self.topology]);
         self.actors.stop().await;
         self.smsc.closed(&*self.context.env.clock).await;
+        if let Some(ocs) = &self.context.rails.ocs {
+            ocs.close().await;
+        }
         self.context.replica.shutdown().await;
     }
 

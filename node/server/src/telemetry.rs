@@ -270,6 +270,7 @@ const GAUGES: &[(&str, &str)] = &[
     ("mpss_webhook_targets_active", "SPs with webhooks in flight"),
     ("mpss_circuit_open", "1 while calls to a province are blocked because it is unreachable, by peer"),
     ("mpss_bank_connected", "1 while this node is signed on to the bank, by address"),
+    ("mpss_ocs_connected", "1 while this node is connected to a Diameter peer, by address"),
     ("mpss_smsc_binds", "Open sessions of this node with the SMSC"),
     ("mpss_smsc_connected", "1 while this node is logged in to the SMSC"),
 ];
@@ -297,6 +298,8 @@ const COUNTERS: &[(&str, &str)] = &[
     ("mpss_calls_total", "Calls to external systems that hold subscribers' money, by rail, operation and result"),
     ("mpss_bank_unusable_total", "Bank messages that were unreadable, had a wrong MAC, or requested a transaction"),
     ("mpss_bank_network_total", "Network messages that the bank sent, by code"),
+    ("mpss_ocs_answers_total", "Credit-control answers of the OCS and its agents, by result code"),
+    ("mpss_ocs_invalid_messages_total", "Malformed Diameter messages, each of which closed its connection"),
     ("mpss_sms_total", "SMS submitted to the SMSC (parts, over SMPP and SMGP), by result"),
     ("mpss_guesses_refused_total", "Requests refused because their sender had used up its failure budget"),
     ("mpss_isag_faults_total", "SOAP faults returned to the ISAG, by code"),

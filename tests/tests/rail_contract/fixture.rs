@@ -472,7 +472,7 @@ impl Fixture {
         let started = calls.into_iter().filter_map(|id| self.state.call(id));
         started
             .filter(|call| matches!(call.phase, Phase::Sent | Phase::Querying))
-            .map(|call| RailRequest { call: call.clone(), pin: None, corporate: None, covered: None })
+            .map(|call| RailRequest { call: call.clone(), pin: None, corporate: None, covered: None, sale: None })
             .collect()
     }
 

@@ -100,7 +100,7 @@ pub(super) async fn check_replicas(
         }
     }
     if let Err(failure) = secrets::check_at_start(client, settings).await {
-        report.error("secrets", failure.message, "copy secrets.toml from a working node");
+        report.error("secrets", failure.message, "copy the secrets from a working node");
     }
 }
 
@@ -227,6 +227,8 @@ pub(super) async fn check_partners(tls: &NodeTls, settings: &Settings, report: &
         ("rails.ismp_url", Partner::Ismp, &settings.rails.ismp_url),
         ("rails.bank_address", Partner::Bank, &settings.rails.bank_address),
         ("rails.bank_webhook_url", Partner::Bank, &settings.rails.bank_webhook_url),
+        ("ocs.address", Partner::Ocs, &settings.ocs.address),
+        ("ocs.second_address", Partner::Ocs, &settings.ocs.second_address),
         ("recharge.url", Partner::Recharge, &settings.recharge.url),
         ("identity.url", Partner::Identity, &settings.identity.url),
         ("upp.webhook_url", Partner::Upp, &settings.upp.webhook_url),

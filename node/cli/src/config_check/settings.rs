@@ -3,7 +3,8 @@
 use jiff::Timestamp;
 use mpss_config::{Settings, is_loopback};
 use mpss_server::node::NodeTls;
-use mpss_tls::{Certificate, DAY};
+use mpss_tls::directory::{private_key_files, read};
+use mpss_tls::{Certificate, DAY, FileKeys};
 
 use super::Report;
 use crate::known_secrets;
@@ -32,6 +33,10 @@ pub(super) fn check_values(settings: &Settings, report: &mut Report<'_>) {
         let message = "no SMS transport is set, so subscribers get no codes or receipts";
         report.warning("settings", message, "set outbox.sms_url, smpp.address, smgp.address or isag_sms.url");
     }
+    if settings.ocs.is_used() && settings.rails.ismp_url.is_empty() {
+        let message = "the OCS only charges phone bills: location, family plans and corporate credits need the ISMP";
+        report.warning("settings", message, "set rails.ismp_url, or offer neither roaming products nor corporate pay");
+    }
 }
 
 pub(super) fn check_secrets(settings: &Settings, report: &mut Report<'_>) {
@@ -42,9 +47,17 @@ pub(super) fn check_secrets(settings: &Settings, report: &mut Report<'_>) {
         ("accounting.sign_key", &settings.accounting.sign_key, "the day-end close and payout files are not signed"),
     ] {
         if key.is_empty() {
-            let remedy = "copy it from another node; if the province never had it, set it to the same output of `openssl \
-                          rand -hex 32` in secrets.toml on all nodes";
+            let remedy = "copy it from another node; if the province never had it, run `mpss secrets set` with --random, \
+                          and install the files on all nodes";
             report.warning("secrets", format!("{setting} is not set, so {consequence}"), remedy);
+        }
+    }
+    if let Some(dir) = settings.tls.dir().filter(|_| !settings.secrets.command.is_empty()) {
+        for path in private_key_files(dir) {
+            if read(&path, |text| Ok(FileKeys::has_plaintext_key(text))) == Ok(true) {
+                let message = format!("{} has a private key in plaintext", path.display());
+                report.warning("secrets", message, "run `mpss secrets seal DIR`, and `mpss install` again");
+            }
         }
     }
     let dir = &settings.node.data_dir;
@@ -54,8 +67,8 @@ pub(super) fn check_secrets(settings: &Settings, report: &mut Report<'_>) {
     }
     let problem = known_secrets::check(dir, settings).err().map(|failure| failure.message);
     match (problem.or_else(|| known_secrets::lost(dir, settings)), known_secrets::damage(dir)) {
-        (Some(problem), _) => report.error("secrets", problem, "copy secrets.toml from a working node"),
-        (None, Some(damage)) => report.warning("secrets", damage, "compare secrets.toml with that of another node"),
+        (Some(problem), _) => report.error("secrets", problem, "copy the secrets from a working node"),
+        (None, Some(damage)) => report.warning("secrets", damage, "compare the secrets with those of another node"),
         (None, None) => report.ok("secrets", format!("none differs from those that {} has recorded", dir.display())),
     }
 }
@@ -97,7 +110,7 @@ pub(super) fn check_certificates(settings: &Settings, tls: &NodeTls, now: i64, r
     if !tls.secures_api() {
         return;
     }
-    let (server, host) = (mpss_tls::directory::read(&dir.join("server.pem"), Certificate::all_in), own_host(settings));
+    let (server, host) = (read(&dir.join("server.pem"), Certificate::all_in), own_host(settings));
     match server.unwrap_or_default().first() {
         Some(server) if server.is_valid_for(&host) => report.ok("certificates", format!("server.pem names {host}")),
         Some(_) => {

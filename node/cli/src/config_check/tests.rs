@@ -93,6 +93,22 @@ fn absent_peers_and_secrets_are_warnings_and_nothing_is_left_behind() {
     assert_eq!(fs::read_dir(dir.path()).expect("readable").count(), 1, "only the configuration");
 }
 
+#[test]
+fn ocs_is_probed_and_without_an_ismp_the_missing_services_are_named() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let closed = ReservedPort::new().expect("a port");
+    let open = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let ocs = format!(
+        "ocs = {{ address = '{}', second_address = '{}', origin_host = 'a.b', origin_realm = 'b', destination_realm = 'c' }}",
+        open.local_addr().expect("bound"),
+        closed.address()
+    );
+    let (exit, findings) = run(&config(dir.path(), &ocs));
+    assert_eq!(exit, None, "{findings}");
+    let limits = "location, family plans and corporate credits need the ISMP";
+    assert_has(&findings, &["ok partners: ocs.address", "warning partners: ocs.second_address", limits]);
+}
+
 #[tokio::test]
 async fn partner_with_a_private_ca_is_a_warning_until_its_ca_is_installed() {
     let own = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate");

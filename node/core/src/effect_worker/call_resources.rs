@@ -73,6 +73,7 @@ fn window_sizes(settings: &Settings) -> impl Iterator<Item = (Provider, usize)> 
     banks.chain([
         (Provider::Bank(None), settings.rails.bank_in_flight_max),
         (Provider::Ismp, settings.rails.ismp_in_flight_max),
+        (Provider::Ocs, settings.ocs.in_flight_max),
         (Provider::Recharge, settings.recharge.in_flight_max),
         (Provider::Upp, settings.upp.in_flight_max),
     ])

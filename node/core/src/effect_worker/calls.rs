@@ -11,8 +11,8 @@
 use std::sync::Arc;
 
 use mpss_domain::rails::call::{CallReport, CallResult, Phase, Subject};
-use mpss_domain::{CallId, EffectId, RailName, State};
-use mpss_gateways::rail::{CorporateAccount, RailRequest};
+use mpss_domain::{CallId, EffectId, PaymentId, RailName, State};
+use mpss_gateways::rail::{CorporateAccount, RailRequest, Sale};
 use mpss_runtime::Supervised;
 use mpss_traces::{Attribute, Operation, Span, in_span};
 use ractor::ActorCell;
@@ -54,7 +54,8 @@ impl Step<'_> {
                 }
                 _ => None,
             };
-            Some(RailRequest { call, pin, corporate, covered })
+            let sale = call.subject.payment().filter(|_| rail == RailName::Ocs).and_then(|id| sale_of(state, id));
+            Some(RailRequest { call, pin, corporate, covered, sale })
         };
         let Some(request) = self.leadership.after(&begun, query).await? else { return Ok(()) };
         let is_query = match request.call.phase {
@@ -74,15 +75,24 @@ impl Step<'_> {
             None => CallResult::NotSent,
         };
         drop(place);
+        let response = match response {
+            CallResult::NotSent if request.call.is_sent_once() => CallResult::Deferred { attempt: request.call.sent },
+            response => response,
+        };
         tracing::debug!(call = %id, step = request.call.step.name(), ?response, "received the response to a call");
         let result = match &response {
-            CallResult::Approved { .. } | CallResult::CardValue { .. } | CallResult::Settled { .. } => "approved",
-            CallResult::Declined(_) => "declined",
-            CallResult::NotSent => "not_sent",
+            CallResult::Approved { .. }
+            | CallResult::CardValue { .. }
+            | CallResult::Settled { .. }
+            | CallResult::Granted { .. } => "approved",
+            CallResult::Declined(_) | CallResult::GrantRejected { .. } => "declined",
+            CallResult::Inconclusive => "inconclusive",
+            CallResult::NotSent | CallResult::Deferred { .. } => "not_sent",
             CallResult::NoResponse => "no_response",
             CallResult::NotFound => "never_seen",
         };
-        let is_answered = !matches!(response, CallResult::NotSent | CallResult::NoResponse);
+        let is_answered =
+            !matches!(response, CallResult::NotSent | CallResult::Deferred { .. } | CallResult::NoResponse);
         self.context.alarms.count_call(crate::alarms::sampler::link_of(rail), is_answered);
         if let Some(span) = span {
             span.set(if is_answered { Attribute::Result(result) } else { Attribute::Error(result) });
@@ -94,6 +104,14 @@ impl Step<'_> {
     }
 }
 
+fn sale_of(state: &State, id: PaymentId) -> Option<Sale> {
+    let payment = state.payment(id)?;
+    Some(match payment.order.and_then(|order| state.order(order)) {
+        Some(order) => Sale::Here { sp: order.sp, product: order.product.id },
+        None => Sale::Elsewhere { serving: payment.serving, title: state.rail_payment(id)?.title.clone() },
+    })
+}
+
 /// Spawns tasks that record responses to calls that were already abandoned. Such responses do not revive the call.
 pub(super) fn record_late_responses(
     context: &Context,
@@ -102,7 +120,7 @@ pub(super) fn record_late_responses(
 ) -> Vec<Supervised> {
     // The two rails of a bank share one gateway.
     let named = context.rails.named_banks.keys().copied().map(RailName::NamedBankRealTime);
-    let rails = [RailName::Communication, RailName::BankRealTime].into_iter().chain(named);
+    let rails = [RailName::Ocs, RailName::Communication, RailName::BankRealTime].into_iter().chain(named);
     let spawn_receiver = |gateway: Arc<dyn mpss_gateways::rail::RailGateway>| {
         let calls = Arc::clone(calls);
         let work = async move {

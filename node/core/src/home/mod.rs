@@ -224,16 +224,18 @@ impl Home {
         })
     }
 
-    /// Queries the ISMP for a number's billing type. Only a number in service can have a communication account
-    /// (source §6.1.1).
+    /// Queries the ISMP, or else the OCS, for a number's billing type. Only a number in service can have a
+    /// communication account (source §6.1.1).
     async fn billing_of(&self, msisdn: Msisdn) -> Result<Billing, RequestError> {
-        let Some(ismp) = &self.context.rails.ismp else {
-            return Err(RequestError::refused(Refusal::AccountKindUnsupported));
+        let (system, found) = match (&self.context.rails.ismp, &self.context.rails.ocs) {
+            (Some(ismp), _) => ("ISMP", ismp.billing_of(msisdn).await),
+            (None, Some(ocs)) => ("OCS", Box::pin(ocs.billing_of(msisdn)).await),
+            (None, None) => return Err(RequestError::refused(Refusal::AccountKindUnsupported)),
         };
-        match ismp.billing_of(msisdn).await {
+        match found {
             Ok(Some(billing)) => Ok(billing),
             Ok(None) => Err(RequestError::refused(Refusal::LineNotInService)),
-            Err(_) => Err(RequestError::Unavailable("the ISMP is not responding".into())),
+            Err(_) => Err(RequestError::Unavailable(format!("the {system} is not responding"))),
         }
     }
 

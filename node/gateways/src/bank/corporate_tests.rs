@@ -92,7 +92,7 @@ fn request(step: CallStep, fen: i64) -> RailRequest {
         late_approval: None,
     };
     let account = CorporateAccount { holder: HOLDER.into(), mandate, cipher: Some(cipher) };
-    RailRequest { call, pin: None, corporate: Some(Box::new(account)), covered: None }
+    RailRequest { call, pin: None, corporate: Some(Box::new(account)), covered: None, sale: None }
 }
 
 /// Returns the type of a request's message and its fields, without those that all messages share.

@@ -9,10 +9,10 @@
 //! A request that fails before it is written is reported as not sent; one that was written but gets no response is
 //! reported as unknown. Responses that arrive after their timeout are delivered by [`BankLink::late`].
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use mpss_domain::LogTime;
@@ -20,7 +20,7 @@ use mpss_runtime::OnDrop;
 use mpss_runtime::{BoxFuture, Clock, Env, Supervised};
 use parking_lot::Mutex;
 use tokio::io::AsyncReadExt;
-use tokio::sync::{Notify, Semaphore, mpsc, oneshot, watch};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 use super::iso8583::{
     Institution, MESSAGE_BYTES_MAX, Message, MessageType, MonthDay, MonthDayTime, NetworkCode, ResponseCode, Stan,
@@ -28,11 +28,9 @@ use super::iso8583::{
 };
 use super::rail::BankLink;
 use super::wire::{IncomingFrame, Wire};
+use crate::connection::{LateQueue, WriteState, reconnect_delay, within};
 use crate::rail::ExchangeError;
 use crate::tls::{ClientTls, Reader};
-
-/// Capacity of the queue of late responses; the oldest is dropped first.
-const LATE_MAX: usize = 1_024;
 
 /// Configuration of the connection to the bank.
 #[derive(Debug, Clone)]
@@ -61,21 +59,19 @@ type Key = (MessageType, Stan, MonthDayTime);
 /// A message queued for writing.
 struct QueuedMessage {
     message: Message,
-    /// Set by the writer before the first byte, or by the requester when it gives up. The first of the two wins.
-    claimed: Arc<AtomicBool>,
+    state: Arc<WriteState>,
 }
 
 impl QueuedMessage {
     /// Returns the message to write, or `None` if the requester has already reported it as not sent.
     fn claim(self) -> Option<Message> {
-        (!self.claimed.swap(true, Ordering::SeqCst)).then_some(self.message)
+        self.state.begin().then_some(self.message)
     }
 }
 
 struct Shared {
     waiting: Mutex<BTreeMap<Key, oneshot::Sender<Message>>>,
-    late: Mutex<VecDeque<Message>>,
-    late_arrived: Notify,
+    late: LateQueue<Message>,
     window: Semaphore,
     open: watch::Sender<Option<mpsc::UnboundedSender<QueuedMessage>>>,
     stan: AtomicU32,
@@ -115,8 +111,7 @@ impl Shared {
     fn new(in_flight_max: usize) -> Self {
         Self {
             waiting: Mutex::default(),
-            late: Mutex::default(),
-            late_arrived: Notify::new(),
+            late: LateQueue::new(),
             window: Semaphore::new(in_flight_max),
             open: watch::Sender::new(None),
             stan: AtomicU32::new(0),
@@ -129,7 +124,7 @@ impl Shared {
         request: Message,
         timeout: Duration,
     ) -> Result<Message, ExchangeError> {
-        let claimed = Arc::new(AtomicBool::new(false));
+        let state = Arc::new(WriteState::default());
         let key = key_of(&request, request.kind().response_type().ok_or(ExchangeError::NotSent)?)
             .ok_or(ExchangeError::NotSent)?;
         let exchange = async {
@@ -144,30 +139,16 @@ impl Shared {
             let Some(out) = self.open.borrow().clone() else { return Err(ExchangeError::NotSent) };
             let (sender, receiver) = oneshot::channel();
             self.waiting.lock().insert(key, sender);
-            let queued = QueuedMessage { message: request, claimed: claimed.clone() };
+            let queued = QueuedMessage { message: request, state: state.clone() };
             out.send(queued).map_err(|_| ExchangeError::NotSent)?;
-            receiver.await.map_err(|_| lost(&claimed))
+            receiver.await.map_err(|_| state.abandon())
         };
-        let result = within(clock, timeout, exchange).await.unwrap_or_else(|| Err(lost(&claimed)));
+        let result = within(clock, timeout, exchange).await.unwrap_or_else(|| Err(state.abandon()));
         if result.is_err() {
             self.waiting.lock().remove(&key);
         }
         result
     }
-}
-
-/// Runs `work` with a timeout. Returns `None` if it expires.
-async fn within<R>(clock: &dyn Clock, timeout: Duration, work: impl Future<Output = R>) -> Option<R> {
-    tokio::select! {
-        biased;
-        result = work => Some(result),
-        () = clock.sleep(timeout) => None,
-    }
-}
-
-/// Gives a request up. If its write has not started, it never will.
-fn lost(claimed: &AtomicBool) -> ExchangeError {
-    if claimed.swap(true, Ordering::SeqCst) { ExchangeError::Unknown } else { ExchangeError::NotSent }
 }
 
 fn key_of(message: &Message, kind: MessageType) -> Option<Key> {
@@ -184,15 +165,7 @@ impl BankLink for TcpBankLink {
     }
 
     fn late(&self) -> BoxFuture<'_, Message> {
-        Box::pin(async move {
-            loop {
-                let arrived = self.shared.late_arrived.notified();
-                if let Some(late) = self.shared.late.lock().pop_front() {
-                    return late;
-                }
-                arrived.await;
-            }
-        })
+        Box::pin(self.shared.late.pop())
     }
 }
 
@@ -272,10 +245,8 @@ impl Connector {
                 tracing::warn!(bank = self.options.address, ended = %reason, "disconnected from the bank");
             }
             failures = failures.saturating_add(1);
-            let backoff =
-                self.options.reconnect_min.saturating_mul(1 << failures.min(16)).min(self.options.reconnect_max);
-            let jitter = self.env.random.below(backoff.as_millis().max(1) as u64 / 2 + 1);
-            self.env.clock.sleep(backoff / 2 + Duration::from_millis(jitter)).await;
+            let BankLinkOptions { reconnect_min, reconnect_max, .. } = self.options;
+            self.env.clock.sleep(reconnect_delay(reconnect_min, reconnect_max, failures, &*self.env.random)).await;
         }
     }
 
@@ -378,12 +349,7 @@ impl Connector {
             None => Some(*message),
         };
         if let Some(late) = late {
-            let mut queue = self.shared.late.lock();
-            if queue.len() == LATE_MAX {
-                queue.pop_front();
-            }
-            queue.push_back(late);
-            self.shared.late_arrived.notify_one();
+            self.shared.late.push(late);
         }
         None
     }

@@ -11,8 +11,9 @@ use mpss_runtime::OnDrop;
 use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
 
-use super::link::{Bind, LOGOUT_TIMEOUT, LinkOptions, PduSender, QueuedPdu, Shared, within};
+use super::link::{Bind, LOGOUT_TIMEOUT, LinkOptions, PduSender, QueuedPdu, Shared};
 use super::protocol::{BadLength, Frame, PDU_BYTES_MAX, Protocol, RESPONSE_BIT, Request};
+use crate::connection::{reconnect_delay, within};
 use crate::smsc_client::{AckHandle, InboundEvent, SmscEvent};
 use crate::tls::Reader;
 
@@ -110,10 +111,8 @@ impl<P: Protocol> Session<P> {
             }
             metrics::counter!("mpss_smsc_disconnects_total").increment(u64::from(is_fault));
             failures = failures.saturating_add(1);
-            let backoff =
-                self.options.reconnect_min.saturating_mul(1 << (failures - 1).min(16)).min(self.options.reconnect_max);
-            let jitter = self.env.random.below(u64::try_from(backoff.as_millis()).unwrap_or(1) / 2 + 1);
-            let mut delay = backoff / 2 + Duration::from_millis(jitter);
+            let LinkOptions { reconnect_min, reconnect_max, .. } = *self.options;
+            let mut delay = reconnect_delay(reconnect_min, reconnect_max, failures - 1, &*self.env.random);
             if is_link_open && opened_at.is_some_and(|at| self.env.clock.monotonic() < at + SHORT_SESSION) {
                 (delay, suspension) = (suspension, suspension.saturating_mul(2));
                 tracing::info!(bind = self.index, ?delay, "a bind is suspended after a short session; see smpp.binds");

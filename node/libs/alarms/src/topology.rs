@@ -118,7 +118,7 @@ pub enum TopologyLinkKind {
     Replication,
     /// To another province or the national platform.
     Province,
-    /// To a bank, the SMSC, the ISMP, the UPP or the recharge platform.
+    /// To a bank, the SMSC, the ISMP, the OCS, the UPP or the recharge platform.
     External,
 }
 
@@ -129,7 +129,8 @@ pub struct TopologyLink {
     pub kind: TopologyLinkKind,
     /// The number of the node at which it starts.
     pub node: u64,
-    /// The number of a replica, the code of a province, or `bank`, `bank_NAME`, `smsc`, `ismp`, `upp` or `recharge`.
+    /// The number of a replica, the code of a province, or `bank`, `bank_NAME`, `smsc`, `ismp`, `ocs`, `upp` or
+    /// `recharge`.
     pub peer: String,
     /// `up`, `down` or `unknown`. A province is down while its circuit breaker is open.
     pub state: TopologyState,

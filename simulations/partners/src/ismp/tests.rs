@@ -36,7 +36,7 @@ fn credit(serial: u64, period: &str, fen: i64) -> RailRequest {
         pending_effect: EffectId(0),
         late_approval: None,
     };
-    RailRequest { call, pin: None, corporate: None, covered: Some(Money::fen(fen)) }
+    RailRequest { call, pin: None, corporate: None, covered: Some(Money::fen(fen)), sale: None }
 }
 
 #[tokio::test]

@@ -56,7 +56,7 @@ fn recharge_request() -> RailRequest {
         pending_effect: EffectId(0),
         late_approval: None,
     };
-    RailRequest { call, pin: None, corporate: None, covered: None }
+    RailRequest { call, pin: None, corporate: None, covered: None, sale: None }
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -87,12 +87,13 @@ async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: 
     write(&TlsDir::new(dir.path(), province).key, &ProvinceKey::generate(province).unwrap().to_pem()).unwrap();
     write(&dir.path().join(format!("partners/{}.ca.pem", trusted_for.name())), &pem).unwrap();
     write(&dir.path().join(format!("partners/{}.client.pem", partner.name())), &pem).unwrap();
-    settings.tls = serde_json::from_value(serde_json::json!({ "dir": dir.path() })).unwrap();
+    settings.tls = serde_json::from_value(serde_json::json!({ "dir": dir.path(), "file_key": "" })).unwrap();
     settings.auth.mode = AuthMode::Production;
     settings.outbound.webhook_networks = vec!["127.0.0.1/32".to_owned()];
     settings.outbox.request_timeout_ms = 60_000;
     settings.smpp.connect_timeout_ms = 60_000;
     settings.rails.bank_connect_timeout_ms = 60_000;
+    settings.ocs.connect_timeout_ms = 60_000;
     settings.rails.bank_inbound_key = "09".repeat(32);
     settings.upp.inbound_key = "07".repeat(32);
     let proxy = &mut settings.outbound.proxy;
@@ -107,6 +108,7 @@ async fn sends_data(partner: Partner, scheme: &str, trusted_for: Partner, name: 
         (Partner::Smsc, "tls") => settings.smpp.address = url,
         (Partner::Smsc, "smgp") => settings.smgp.address = format!("tls://{address}"),
         (Partner::Smsc, _) => settings.outbox.sms_url = url,
+        (Partner::Ocs, _) => settings.ocs.address = url,
         (Partner::Ismp, _) => settings.rails.ismp_url = url,
         (Partner::Recharge, _) => settings.recharge.url = url,
         (Partner::Upp, _) => settings.upp.account_url = url,
@@ -153,6 +155,7 @@ async fn partner_gets_data_only_with_its_own_ca_and_name() {
         (Partner::Bank, "tls"),
         (Partner::Smsc, "tls"),
         (Partner::Smsc, "smgp"),
+        (Partner::Ocs, "tls"),
         (Partner::Bank, "https"),
         (Partner::Ismp, "https"),
         (Partner::Recharge, "https"),
