@@ -12,6 +12,7 @@
 use std::fmt;
 
 use mpss_domain::BusinessDay;
+use mpss_domain::base::notation::{file_text, is_blank_line};
 use mpss_domain::number_plan::NumberRange;
 use mpss_domain::number_plan::PortedNumber;
 use mpss_domain::{Msisdn, NumberPlan, Operator, ProvinceId};
@@ -167,15 +168,15 @@ impl PortParser {
             ));
         }
         let [msisdn, operator, date] = line.columns()?;
-        // Accept only the plain 11-digit form: mixed notations indicate a badly assembled file.
-        let number = msisdn.parse::<Msisdn>().ok().filter(|_| msisdn.len() == 11);
-        let number = number
+        let number = Msisdn::parse_lenient(msisdn)
             .ok_or_else(|| line.error("msisdn", format!("{} is not 11 digits that start with 1", quoted(msisdn))))?;
         let operator = operator_of(line, operator)?;
-        match date.parse() {
-            Ok(day) if day <= self.today => Ok(PortedNumber { msisdn: number, operator, day }),
-            Ok(day) => Err(line.error("date", format!("{day} is in the future: send a port once it has taken effect"))),
-            Err(_) => Err(line.error("date", format!("{} is not a date such as 2026-01-31", quoted(date)))),
+        match BusinessDay::parse_lenient(date) {
+            Some(day) if day <= self.today => Ok(PortedNumber { msisdn: number, operator, day }),
+            Some(day) => {
+                Err(line.error("date", format!("{day} is in the future: send a port once it has taken effect")))
+            }
+            None => Err(line.error("date", format!("{} is not a date such as 2026-01-31", quoted(date)))),
         }
     }
 }
@@ -256,8 +257,7 @@ impl<'a> Lines<'a> {
             let reason = format!("the file has {} bytes, more than {FILE_BYTES_MAX}", text.len());
             return Err(error(file, 1, None, reason));
         }
-        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let mut lines = Self { file, number: 0, rest: text };
+        let mut lines = Self { file, number: 0, rest: file_text(text) };
         let first = lines.next().ok_or_else(|| error(file, 1, None, "the file is empty"))?;
         let matching = first.cells().zip(header.split(',')).take_while(|(found, wanted)| found == wanted).count();
         let found = first.cells().nth(matching);
@@ -279,7 +279,7 @@ impl<'a> Iterator for Lines<'a> {
             let (text, rest) = self.rest.split_at(length);
             self.rest = rest.strip_prefix("\r\n").or_else(|| rest.get(1..)).unwrap_or_default();
             self.number += 1;
-            if text.contains(|character: char| !(character.is_whitespace() || matches!(character, ',' | '"'))) {
+            if !is_blank_line(text.as_bytes()) {
                 return Some(Line { file: self.file, number: self.number, text });
             }
         }

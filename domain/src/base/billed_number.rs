@@ -6,6 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use crate::base::ids::Msisdn;
+use crate::base::notation::without_grouping;
 use crate::base::time::IdError;
 
 /// The number of a corporate product (集团产品), such as a leased line: 8 to 18 digits that are not a mobile number.
@@ -48,8 +49,11 @@ pub enum BilledNumber {
 impl FromStr for BilledNumber {
     type Err = IdError;
 
+    /// Parses a number in any notation. A product number may be grouped, but not be a floating-point number, which has
+    /// lost its leading zeros.
     fn from_str(text: &str) -> Result<Self, IdError> {
-        let number = Msisdn::parse_lenient(text).map(Self::Mobile).or_else(|| text.parse().ok().map(Self::Product));
+        let product = || without_grouping(text).parse().ok().map(Self::Product);
+        let number = Msisdn::parse_lenient(text).map(Self::Mobile).or_else(product);
         number.ok_or(IdError("a billed number is a mobile number, or a product number of 8 to 18 digits"))
     }
 }

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::base::ids::without_grouping;
+use crate::base::notation::without_grouping;
 use crate::base::time::IdError;
 
 /// The characters of a code, in the order of their values.

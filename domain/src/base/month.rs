@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::notation::plain_date;
 use crate::base::time::{BusinessDay, IdError, LogTime, civil, from_civil};
 
 /// A calendar month in China time, written `2026-11`. `202611` is parsed too.
@@ -66,6 +67,14 @@ impl Month {
         let (year, month) = self.year_and_month();
         let ms = from_civil(year.into(), month.into(), 1, 0, 0, 0, 0).expect("every month has a first day");
         BusinessDay((ms / 86_400_000) as u32)
+    }
+
+    /// Parses a month from a person or a file, such as `2026-11`, `2026/1`, `202611` or `2026年11月`.
+    #[must_use]
+    pub fn parse_lenient(text: &str) -> Option<Self> {
+        // A spreadsheet writes the number 2026.10 as 2026.1.
+        let is_ambiguous = text.trim().ends_with(".1");
+        text.parse().ok().or_else(|| plain_date(text).parse().ok().filter(|_| !is_ambiguous))
     }
 
     /// Returns the last day.

@@ -123,7 +123,7 @@ fn top_up(
     request_id: Option<&str>,
     printer: &mut Printer,
 ) -> Result<String, Failure> {
-    let account = account.parse::<Msisdn>().map_or_else(|_| account.to_owned(), |number| number.to_string());
+    let account = Msisdn::parse_lenient(account).map_or_else(|| account.to_owned(), |number| number.to_string());
     let (request, content) = (endpoints::top_up_in_cash(&account, amount), format!("top-up {account} {amount}"));
     let (top_up, is_repeated) = send_once(channel, &request, request_id, &content, printer)?;
     printer.record("top_up", &top_up);

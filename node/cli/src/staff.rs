@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use mpss_client::approvals::WriteReceipt;
 use mpss_client::{ChannelTerms, Client, Request, Response, TokenTerms, UserRoles, endpoints};
-use mpss_config::{AuthMode, Settings};
+use mpss_config::{AuthMode, LoadedSettings, Settings};
 use mpss_domain::ProvinceId;
+use mpss_domain::base::notation::file_text;
 use mpss_domain::staff::{Permission, Role};
 use mpss_server::node::NodeTls;
 use serde::de::DeserializeOwned;
@@ -198,11 +199,23 @@ pub(super) fn prompt(label: &str) -> Option<String> {
 pub(super) fn read_secret(file: &Path) -> Result<String, Failure> {
     let secret =
         std::fs::read_to_string(file).map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
-    Ok(secret.trim().to_owned())
+    Ok(file_text(&secret).trim().to_owned())
 }
 
-pub(super) fn settings_of(config: &Path) -> Result<Settings, Failure> {
-    Settings::load(Some(config), std::env::vars()).map_err(|error| {
+/// Loads a node's settings, and runs `secrets.command` if they have one.
+///
+/// # Errors
+/// Fails if the settings are invalid, or the command does not print the secrets.
+pub fn settings_of(config: &Path) -> Result<Settings, Failure> {
+    match read_settings(config)? {
+        LoadedSettings::Complete(settings) => Ok(*settings),
+        LoadedSettings::Sealed(settings) => super::sealing::unseal_settings(settings),
+    }
+}
+
+/// Reads a node's settings without running `secrets.command`.
+pub(super) fn read_settings(config: &Path) -> Result<LoadedSettings, Failure> {
+    LoadedSettings::read(Some(config), std::env::vars()).map_err(|error| {
         let is_denied = matches!(&error, mpss_config::SettingsError::Unreadable { source, .. }
             if source.kind() == std::io::ErrorKind::PermissionDenied);
         let remedy = if is_denied { "; run the command as the node's user (sudo -u mpss mpss …)" } else { "" };
@@ -258,7 +271,7 @@ fn user(options: &StaffArguments, action: &UserSubcommand, printer: &mut Printer
         roles: arguments.role.iter().map(|role| role.as_str().into()).collect(),
         sp_id: arguments.sp.clone().map(Into::into),
         corporate_id: arguments.corporate.clone().map(Into::into),
-        msisdn: arguments.msisdn.clone().map(Into::into),
+        msisdn: arguments.msisdn.map(|msisdn| msisdn.to_string().into()),
         company_account: arguments.company_account.clone(),
     };
     printer.set_json(options.json);

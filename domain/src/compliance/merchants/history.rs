@@ -44,7 +44,7 @@ pub(super) fn append(
 pub(super) fn notify(state: &mut State, sp: SpId, notice: MerchantNotice) {
     publish_sp_event(state, sp, SpEvent::Notice(notice));
     let Some(application) = state.application_of(sp) else { return };
-    let Ok(contact) = application.contact.phone.replace([' ', '-'], "").parse::<Msisdn>() else { return };
+    let Some(contact) = Msisdn::parse_lenient(&application.contact.phone) else { return };
     let sms = MerchantSms { name: application.name.clone(), notice };
     notify_number(state, contact, SmsContent::Merchant(Box::new(sms)));
 }

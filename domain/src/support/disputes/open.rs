@@ -145,7 +145,8 @@ pub(super) fn begin(state: &mut State, mut row: Dispute, party: Option<DisputePa
     row.id = state.ids.issue(state.now, state.province);
     progress::record(state, &mut row, DisputeEvent::Opened, party, text);
     // An SP that uses only webhooks or the ISAG does not read its events.
-    let contact = state.application_of(row.sp).and_then(|application| application.contact.phone.parse::<Msisdn>().ok());
+    let contact =
+        state.application_of(row.sp).and_then(|application| Msisdn::parse_lenient(&application.contact.phone));
     if let Some(contact) = contact {
         let sms = DisputeSms::AnswerNeeded { order: row.order, amount: row.amount, answer_by: row.answer_by };
         notify_number(state, contact, SmsContent::Dispute(sms));

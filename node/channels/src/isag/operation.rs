@@ -145,7 +145,7 @@ fn part<'a>(parent: &'a Element, name: &'static str) -> Result<Option<&'a Elemen
 
 fn end_user(body: &Element) -> Result<AsString<Msisdn>, Fault> {
     let text = part(body, "endUserIdentifier")?.and_then(Element::trimmed_text).unwrap_or_default();
-    let number = text.parse().map_err(|_| Code::Address.with(["endUserIdentifier"]))?;
+    let number = Msisdn::parse_lenient(text).ok_or_else(|| Code::Address.with(["endUserIdentifier"]))?;
     Ok(AsString(number))
 }
 
@@ -200,7 +200,14 @@ mod tests {
         ] {
             assert_eq!(parse_charge(&format!("{REFERENCE}{charge}{USER}")).as_ref(), Ok(&expected), "{charge}");
         }
-        for user in ["tel:+8618912345678", "+8618912345678", "18912345678", " 8618912345678 "] {
+        for user in [
+            "tel:+8618912345678",
+            "+8618912345678",
+            "18912345678",
+            " 8618912345678 ",
+            "tel:0086-189-1234-5678",
+            "sip:+8618912345678@ims.example",
+        ] {
             let parts =
                 format!("<endUserIdentifier>{user}</endUserIdentifier><charge><code>G1</code></charge>{REFERENCE}");
             assert!(

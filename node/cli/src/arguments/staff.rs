@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
-use mpss_domain::ProvinceId;
+use mpss_domain::{Msisdn, ProvinceId};
 
 use super::numbers::NumbersSubcommand;
 use super::policy::PolicySubcommand;
+use super::sales::msisdn;
 use super::sales::{AccountSubcommand, ApprovalSubcommand, ProductSubcommand, SpSubcommand};
 
 /// The CA certificates on a machine that has a node.
@@ -162,8 +163,8 @@ pub struct GrantArguments {
     #[arg(long, value_name = "ID")]
     pub corporate: Option<String>,
     /// The user's own phone number; the user cannot decide requests about it
-    #[arg(long)]
-    pub msisdn: Option<String>,
+    #[arg(long, value_parser = msisdn)]
+    pub msisdn: Option<Msisdn>,
     /// Subject (sub) of the user's single sign-on account
     #[arg(long, value_name = "SUB")]
     pub company_account: Option<String>,
@@ -270,8 +271,8 @@ pub enum AuditSubcommand {
     /// Print the audit records about one subscriber
     Find {
         /// The subscriber's number
-        #[arg(long)]
-        msisdn: mpss_domain::Msisdn,
+        #[arg(long, value_parser = msisdn)]
+        msisdn: Msisdn,
     },
     /// Print the public key with which this province signs and cosigns
     Key {

@@ -63,7 +63,7 @@ impl Repeats {
             let text = row.get(name);
             let (key, tag) = match name {
                 _ if text.is_empty() => continue,
-                "msisdn" => (text.parse().ok().map(Msisdn::number), Some(page)),
+                "msisdn" => (Msisdn::parse_lenient(text).map(Msisdn::number), Some(page)),
                 "id_number" => {
                     let key = LegacyKey::of(self.source, &without_grouping(text).to_ascii_uppercase());
                     (Some(key.0), Tier::ALL.iter().position(|tier| tier.name() == row.get("tier")))

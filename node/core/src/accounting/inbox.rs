@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::alarms::AlarmCode;
+use mpss_domain::base::notation::without_byte_order_mark;
 use mpss_domain::{BusinessDay, LayoutName, Refusal};
 use mpss_runtime::Disk;
 use mpss_runtime::disk::DirEntry;
@@ -200,7 +201,7 @@ async fn is_receipt(dir: &dyn Disk, name: &str) -> io::Result<bool> {
     let file = dir.open_existing(name).await?;
     let mut start = [0; RECEIPT_MARK.len() + "\u{feff}".len()];
     Ok(file.read_at(0, &mut start).await.is_ok()
-        && start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start).starts_with(RECEIPT_MARK.as_bytes()))
+        && without_byte_order_mark(&start).starts_with(RECEIPT_MARK.as_bytes()))
 }
 
 async fn import(context: &Context, dir: &Arc<dyn Disk>, name: &str, claimed: &str) -> Result<(), ImportError> {

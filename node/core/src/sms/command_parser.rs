@@ -4,21 +4,20 @@
 //! change an amount or cast doubt on a command that can do harm.
 
 use mpss_domain::accounts::Language;
+use mpss_domain::base::notation::{is_invisible, plain_chars};
 use mpss_domain::sms::keyword::{Keyword, TABLE, kind_words};
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{AccountKind, BusinessDay, Msisdn, ProductCode, Refusal, half_width};
+use mpss_formats::amount::{is_currency, without_thousands};
 use mpss_secrets::card_cipher::CardPin;
 use mpss_secrets::password::PaymentPassword;
 use zeroize::Zeroizing;
 
-use crate::amount::{has_thousands, parse_amount};
+use crate::amount::parse_amount;
 use crate::self_service::Operation;
 
 /// Symbols that turn a number into something other than an amount in yuan.
 const FOREIGN_UNITS: &str = "%‰$€£";
-
-/// Words for yuan, before or after an amount.
-const YUAN: [&str; 11] = ["元", "块", "圆", "整", "元整", "圆整", "块钱", "人民币", "YUAN", "RMB", "CNY"];
 
 /// Symbols that mean a question or "no", and the replacement for undecodable text, which may mean anything.
 const DOUBTS: &str = "?¿﹖⁇⁈⁉❓❔×✕✖✗✘❌❎⛔👎🙅🚫🛑\u{fffd}";
@@ -82,7 +81,7 @@ pub(crate) fn parse(input: &str) -> (Language, Option<Result<Operation, SmsReply
 /// Returns the complaint with the text that follows the keyword `word` in `input`, or the query if there is none. Staff
 /// read the text and the log keeps it, so every number that may be a password or a code is overwritten.
 fn complaint(input: &str, word: &str) -> Operation {
-    let visible = input.chars().filter(|letter| !is_zero_width(*letter));
+    let visible = input.chars().filter(|letter| !is_invisible(*letter));
     let letters = visible.map(|letter| if letter.is_control() && letter != '\n' { ' ' } else { letter });
     let mut letters = Zeroizing::new(letters.collect::<Vec<char>>());
     let is_digit = |letter: &char| half_width(*letter).is_ascii_digit();
@@ -102,7 +101,7 @@ fn complaint(input: &str, word: &str) -> Operation {
 /// number. Keeps the symbols that may belong to an amount. Also returns whether the input expresses doubt.
 fn normalize(input: &str) -> (Zeroizing<String>, bool) {
     let mut plain = Zeroizing::new(String::with_capacity(2 * input.len()));
-    let mut letters = input.chars().map(half_width).filter(|letter| !is_zero_width(*letter)).peekable();
+    let mut letters = plain_chars(input).peekable();
     let (mut previous, mut is_doubtful) = (' ', false);
     while let Some(letter) = letters.next() {
         let next = letters.peek().copied().unwrap_or(' ');
@@ -136,7 +135,7 @@ fn normalize(input: &str) -> (Zeroizing<String>, bool) {
 fn with_plain_amounts(text: &str) -> Zeroizing<String> {
     let mut plain = Zeroizing::new(String::with_capacity(text.len() + 1));
     for word in Zeroizing::new(text.replace('。', ".")).split_whitespace() {
-        plain.push_str(&Zeroizing::new(word.replace(',', if has_thousands(word) { "" } else { " " })));
+        plain.push_str(&Zeroizing::new(without_thousands(word).unwrap_or_else(|| word.replace(',', " "))));
         plain.push(' ');
     }
     plain
@@ -145,7 +144,7 @@ fn with_plain_amounts(text: &str) -> Zeroizing<String> {
 /// Parses the words after a keyword, joining the groups of a phone number, a password or a code.
 fn parse_words(keyword: Keyword, text: &str) -> Result<Operation, SmsReply> {
     let has_amounts = matches!(keyword, Keyword::Pay | Keyword::Limits | Keyword::BankTopUp | Keyword::Buy);
-    let words: Vec<&str> = text.split_whitespace().filter(|word| !(has_amounts && YUAN.contains(word))).collect();
+    let words: Vec<&str> = text.split_whitespace().filter(|word| !(has_amounts && is_currency(word))).collect();
     let in_front = number_in_front(&words).filter(|_| matches!(keyword, Keyword::Pay | Keyword::TopUp));
     let (number, mut words) =
         in_front.map_or((None, words.as_slice()), |(number, rest)| (Some(number.to_string()), rest));
@@ -174,11 +173,6 @@ fn code_at_end<'a>(words: &'a [&'a str]) -> Option<(&'a [&'a str], &'a [&'a str]
     })
 }
 
-/// Returns `true` for zero-width characters, which often come with pasted input.
-const fn is_zero_width(letter: char) -> bool {
-    matches!(letter, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{fe0f}' | '\u{feff}')
-}
-
 fn without_courtesies(mut plain: &str) -> &str {
     loop {
         plain = plain.trim_matches(|letter: char| !letter.is_alphanumeric());
@@ -196,7 +190,9 @@ fn number_in_front<'a>(parts: &'a [&'a str]) -> Option<(Msisdn, &'a [&'a str])> 
     let is_grouped = parts.len() >= 3 && parts[..3].iter().all(|part| (3..=5).contains(&part.len()));
     let (number, rest) = parts.split_at_checked(if is_grouped { 3 } else { 1 })?;
     // This may be a secret, so it is zeroized.
-    let number = Msisdn::parse_lenient(&Zeroizing::new(number.concat()))?;
+    let digits = Zeroizing::new(number.concat());
+    // The first groups of a PIN must not be read as a number with a prefix.
+    let number = Msisdn::parse_lenient(&digits).filter(|_| !is_grouped || digits.len() == 11)?;
     (!rest.is_empty()).then_some((number, rest))
 }
 
@@ -266,7 +262,8 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Operation, SmsRep
         }
         (Keyword::Close, [given]) => Ok(Operation::Close { kind, password: password(given)? }),
         (Keyword::Freeze, [date @ .., given]) => {
-            let until = if date.is_empty() { None } else { Some(date_of(date).ok_or_else(usage_reply)?) };
+            let day = || BusinessDay::parse_lenient(&date.join(" ")).ok_or_else(usage_reply);
+            let until = (!date.is_empty()).then(day).transpose()?;
             Ok(Operation::Freeze { kind, until, password: password(given)? })
         }
         (Keyword::DefaultAccount, [given]) => {
@@ -320,16 +317,6 @@ fn parse_arguments(keyword: Keyword, parts: &[&str]) -> Result<Operation, SmsRep
 fn kind_of(word: &str) -> Option<AccountKind> {
     let kinds = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
     kinds.into_iter().find(|kind| kind_words(*kind).contains(&word))
-}
-
-/// Parses a date such as `20270105`, `2027 1 5` or `2027 年 1 月 5 日`.
-fn date_of(words: &[&str]) -> Option<BusinessDay> {
-    let (year, month, day) = match *words {
-        [digits] => (digits.get(..4)?, digits.get(4..6)?, digits.get(6..).filter(|day| day.len() == 2)?),
-        [year, month, day] | [year, "年", month, "月", day, "日" | "号"] => (year, month, day),
-        _ => return None,
-    };
-    format!("{year}-{month:0>2}-{day:0>2}").parse().ok()
 }
 
 /// Returns the keyword that names an operation in replies.

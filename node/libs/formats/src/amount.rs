@@ -1,6 +1,13 @@
 //! Conversion between decimal yuan and whole fen. Callers add the limits of their own format.
 
+use mpss_domain::base::notation::{plain_chars, unguarded};
 use rust_decimal::Decimal;
+
+/// Names of the currency, which leave the unit open.
+const CURRENCY_NAMES: [&str; 3] = ["CNY", "RMB", "人民币"];
+
+/// Words for yuan. Each precedes the words that it ends with.
+const YUAN_UNITS: [&str; 9] = ["¥", "YUAN", "元整", "圆整", "块钱", "元", "圆", "块", "整"];
 
 /// Largest amount of a line and largest sum of a file, in fen: eighteen digits, as in ISO 20022. Several such values
 /// still add up within `i64`.
@@ -55,30 +62,75 @@ pub(crate) fn fen_of_yuan(text: &str) -> Option<u64> {
     u64::try_from(parse_yuan(text)?).ok().filter(|fen| *fen <= FEN_MAX && !text.starts_with('-'))
 }
 
-/// Parses an amount as reports print it, such as `-¥1,234.50`, `(12.00)` or UnionPay's `D000000000006`. `unsigned`
-/// converts the bare number to fen.
-pub(crate) fn printed(text: &str, unsigned: fn(&str) -> Option<u64>) -> Option<i64> {
-    fn without_currency(text: &str) -> &str {
-        let strip = |mark| text.strip_prefix(mark).or(text.strip_suffix(mark));
-        ["¥", "￥", "CNY", "RMB", "元"].into_iter().find_map(strip).unwrap_or(text).trim()
-    }
-    if let Some(fen) = unsigned(text) {
-        return Some(fen.cast_signed());
-    }
-    let text = without_currency(text);
-    let in_parentheses = || text.strip_prefix('(')?.strip_suffix(')');
-    let negative = text.strip_prefix(['-', '−', '－', 'D']).or(text.strip_suffix('-')).or_else(in_parentheses);
-    let number = without_currency(negative.or(text.strip_prefix(['+', 'C'])).unwrap_or(text));
+/// Returns `true` if `word`, in upper case, names the currency or its unit.
+#[must_use]
+pub fn is_currency(word: &str) -> bool {
+    CURRENCY_NAMES.contains(&word) || YUAN_UNITS.contains(&word)
+}
+
+/// Removes the commas from `1,234.50`. Returns `None` unless every comma separates thousands, because another one could
+/// be a decimal comma.
+#[must_use]
+pub fn without_thousands(number: &str) -> Option<String> {
     let (whole, fraction) = number.split_at(number.find('.').unwrap_or(number.len()));
-    // Anything but groups of three could be a decimal comma.
     let is_grouped = whole.split_once(',').is_none_or(|(first, rest)| {
         (1..=3).contains(&first.len()) && !first.starts_with('0') && rest.split(',').all(|group| group.len() == 3)
     });
-    if !is_grouped || matches!(number, "" | ".") {
-        return None;
-    }
-    let fen = unsigned(&format!("0{}{fraction}", whole.replace(',', "")))?.cast_signed();
+    (is_grouped && !fraction.contains(',')).then(|| number.replace(',', ""))
+}
+
+/// Returns an amount that a person or a spreadsheet has written, such as `¥1,234.50` or `１２．５元`, as the API writes it.
+/// Any other text is returned unchanged, so that the caller's parser refuses it.
+#[must_use]
+pub fn plain_yuan(text: &str) -> String {
+    let plain = plain_text(unguarded(text.trim()));
+    let is_number = |number: &String| number.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b'-'));
+    let number = without_thousands(without_currency(&plain)).filter(|number| !number.is_empty());
+    number.filter(is_number).unwrap_or_else(|| text.to_owned())
+}
+
+/// Parses a signed amount in yuan of a report into fen.
+pub(crate) fn printed_yuan(text: &str) -> Option<i64> {
+    fen_of_yuan(text).map(u64::cast_signed).or_else(|| printed(&plain_text(text), fen_of_yuan))
+}
+
+/// Parses a count or a signed amount in fen of a report. A number that is marked as yuan is refused.
+pub(crate) fn printed_integer(text: &str) -> Option<i64> {
+    digits(text).map(u64::cast_signed).or_else(|| {
+        let text = plain_text(text);
+        printed(&text, digits).filter(|_| !YUAN_UNITS.iter().any(|unit| text.contains(unit)))
+    })
+}
+
+/// Parses an amount with one of the signs that reports print: `-¥1,234.50`, `(12.00)` or UnionPay's `D000000000006`.
+/// `unsigned` converts the bare number to fen.
+fn printed(text: &str, unsigned: fn(&str) -> Option<u64>) -> Option<i64> {
+    let text = without_currency(text);
+    let in_parentheses = || text.strip_prefix('(')?.strip_suffix(')');
+    let negative = text.strip_prefix(['-', 'D']).or(text.strip_suffix('-')).or_else(in_parentheses);
+    let number = without_currency(negative.or(text.strip_prefix(['+', 'C'])).unwrap_or(text));
+    let number = without_thousands(number).filter(|number| !matches!(number.as_str(), "" | "."))?;
+    let fen = unsigned(&format!("0{number}"))?.cast_signed();
     Some(if negative.is_some() { -fen } else { fen })
+}
+
+/// Converts an amount to upper case, and its digits and symbols to their usual forms.
+fn plain_text(text: &str) -> String {
+    let usual = |letter: char| match letter {
+        '。' => '.',
+        '−' => '-',
+        '￥' => '¥',
+        _ => letter.to_ascii_uppercase(),
+    };
+    plain_chars(text).map(usual).collect()
+}
+
+/// Removes the currency from both ends of an amount. A unit in front is kept, because `块5` may mean 1.50.
+fn without_currency(text: &str) -> &str {
+    let text = text.trim();
+    let text = CURRENCY_NAMES.iter().find_map(|name| text.strip_prefix(name)).unwrap_or(text).trim_start();
+    let text = text.strip_prefix('¥').unwrap_or(text);
+    YUAN_UNITS.iter().chain(&CURRENCY_NAMES).find_map(|word| text.strip_suffix(word)).unwrap_or(text).trim()
 }
 
 #[cfg(test)]
@@ -94,6 +146,22 @@ mod tests {
             assert_eq!(parse_yuan(&yuan(fen)), Some(fen.into()));
         }
         assert_eq!(yuan(1_i128 << 96), "79228162514264337593543950336 fen");
+    }
+
+    #[test]
+    fn notation_is_removed_for_people_and_reports_alike() {
+        for text in
+            ["1234.5", "¥1,234.5", "￥ １２３４．５", "rmb¥1234。5", "'1234.5", "1,234.5元整", "\u{202d}1234.5 CNY"]
+        {
+            assert_eq!(plain_yuan(text), "1234.5", "{text}");
+            assert_eq!(printed_yuan(unguarded(text)), Some(123_450), "{text}");
+        }
+        for text in ["12 50", "1,5", "0,125", "1.234,50", "1.89E+10", "$5", "5%", "1万", "12块5", "块5", "5角", "¥"]
+        {
+            assert_eq!(plain_yuan(text), text);
+            assert_eq!(printed_yuan(text), None, "{text}");
+        }
+        assert_eq!(["CNY 1,200", "￥12", "12块", "12.00"].map(printed_integer), [Some(1_200), None, None, None]);
     }
 
     #[test]

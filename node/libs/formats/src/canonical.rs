@@ -2,10 +2,11 @@
 
 use std::io::Read;
 
+use mpss_domain::base::notation::{is_blank_line, unguarded};
 use mpss_domain::{BusinessDay, LogTime};
 
 use crate::amount::digits;
-use crate::csv::fields::{Fields, unguarded};
+use crate::csv::fields::Fields;
 use crate::csv::{Cell, Writer};
 use crate::text_lines::{Ending, TextLine, TextLines};
 use crate::validation::LineValidator;
@@ -153,8 +154,7 @@ pub(crate) fn read(file: &mut dyn Read, validator: &mut LineValidator<'_>) -> Re
         validator.line(at, &Line { unreadable: unreadable.as_ref(), ..line })?;
     };
     while let Some(text) = lines.next()? {
-        // A spreadsheet may add rows of empty cells.
-        if text.bytes.is_empty() || text.bytes.iter().any(|byte| *byte != b',') {
+        if !is_blank_line(text.bytes) {
             return Err(Fault::new(text.number, "", "unexpected data after the total line").into());
         }
     }

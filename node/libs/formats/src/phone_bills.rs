@@ -123,10 +123,10 @@ fn fields_of(row: Row<'_>) -> Result<BillLine, Fault> {
     let invalid = |_| Fault::new(row.line(), "msisdn", "a mobile number, or a product number of 8 to 18 digits");
     Ok(BillLine {
         line: row.line() as u32,
-        number: row.get("msisdn").trim().parse().map_err(invalid)?,
-        period: row.get("period").trim().parse().ok(),
-        item: FeeItem::from_name(row.get("item").trim()),
-        fee: amount(row.get("fen").trim()),
+        number: row.get("msisdn").parse().map_err(invalid)?,
+        period: Month::parse_lenient(row.get("period")),
+        item: FeeItem::from_name(row.get("item")),
+        fee: amount(row.get("fen")),
         fault: None,
         is_held_back: false,
     })
@@ -144,7 +144,7 @@ pub fn read(file: &[u8], sha256: [u8; 32], uploaded_in: Month) -> Result<PhoneBi
     csv::read(file, &COLUMNS, limits, |row| match row.and_then(|row| Ok((row, fields_of(row)?))) {
         _ if lines.len() > LINES_MAX || unreadable.is_some() => {}
         Ok((row, line)) => {
-            let fault = bills.add(&line, row.get("expiring_credit_fen").trim(), uploaded_in).err();
+            let fault = bills.add(&line, row.get("expiring_credit_fen"), uploaded_in).err();
             lines.push(BillLine { fault, ..line });
         }
         Err(fault) => unreadable = Some(fault),

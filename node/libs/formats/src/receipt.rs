@@ -8,6 +8,8 @@
 
 use std::collections::BTreeSet;
 
+use mpss_domain::base::notation::{file_text, is_blank_line};
+
 use crate::Fault;
 use crate::amount::digits;
 use crate::text_lines::Encoding;
@@ -39,7 +41,7 @@ pub struct RejectedRecord {
 }
 
 impl Receipt {
-    /// Parses a UTF-8 receipt with LF or CRLF line endings.
+    /// Parses a UTF-8 receipt with LF or CRLF line endings. Blank lines after the header are skipped.
     ///
     /// # Errors
     /// The first syntax error, a count that differs from the number of `R` lines, or a record listed twice.
@@ -48,8 +50,9 @@ impl Receipt {
             let before = bytes[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count();
             Encoding::Utf8.fault(before as u64 + 1, "")
         })?;
-        let mut lines = (1_u64..).zip(text.strip_prefix('\u{feff}').unwrap_or(text).lines());
+        let mut lines = (1_u64..).zip(file_text(text).lines());
         let (mut receipt, announced) = header(lines.next().map_or("", |(_, line)| line))?;
+        let mut lines = lines.filter(|(_, line)| !is_blank_line(line.as_bytes()));
         let mut listed = BTreeSet::new();
         while let Some((at, line)) = lines.next() {
             match line.splitn(4, '|').collect::<Vec<_>>()[..] {

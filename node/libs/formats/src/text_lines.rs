@@ -4,10 +4,9 @@ use std::borrow::Cow;
 use std::io::{self, BufRead, BufReader, Read};
 
 use encoding_rs::{Decoder, UTF_8};
+use mpss_domain::base::notation::{END_OF_FILE, without_byte_order_mark};
 
 use crate::{Fault, FileLimits, ReadError};
-
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// Character encoding of a file.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize)]
@@ -111,14 +110,18 @@ impl<'a> TextLines<'a> {
         Self { file: BufReader::with_capacity(64 << 10, file), limits, line: Vec::new(), bytes: 0, count: 0 }
     }
 
-    /// Returns the next line, stripping a byte order mark from the first. Must not be called again after an error.
+    /// Returns the next line, without the byte order mark of the first and the Ctrl-Z of the last. Must not be called
+    /// again after an error.
     pub(crate) fn next(&mut self) -> Result<Option<TextLine<'_>>, ReadError> {
         let FileLimits { file_bytes_max, line_bytes_max } = self.limits;
         self.line.clear();
         // Read at most the longest line plus a byte order mark and CRLF, so a longer line is never buffered.
         let limit = (line_bytes_max as u64).saturating_add(5);
         let read = (&mut self.file).take(limit).read_until(b'\n', &mut self.line)?;
-        if read == 0 {
+        if (read as u64) < limit {
+            self.line.pop_if(|last| char::from(*last) == END_OF_FILE);
+        }
+        if self.line.is_empty() {
             return Ok(None);
         }
         self.count += 1;
@@ -129,7 +132,7 @@ impl<'a> TextLines<'a> {
             bytes => (bytes, Ending::Missing),
         };
         if self.count == 1 {
-            bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
+            bytes = without_byte_order_mark(bytes);
         }
         if bytes.len() > line_bytes_max {
             return Err(Fault::new(self.count, "", format!("the line is longer than {line_bytes_max} bytes")).into());

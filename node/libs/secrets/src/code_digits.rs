@@ -12,7 +12,7 @@
 
 use std::fmt;
 
-use mpss_domain::ProvinceId;
+use mpss_domain::{ProvinceId, half_width, without_grouping};
 use mpss_runtime::Random;
 use zeroize::Zeroizing;
 
@@ -39,9 +39,30 @@ impl CodeDigits {
         Self(Zeroizing::new(digits))
     }
 
-    /// Parses a code. Returns `None` if its format, province or check digit is invalid.
+    /// Parses a code, which may be grouped or follow a scanner's symbology identifier. Returns `None` if its format,
+    /// province or check digit is invalid.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
+        let bare = Zeroizing::new(without_grouping(text));
+        let (before, code) = Self::split_from_end(&bare)?;
+        before.is_empty().then_some(code)
+    }
+
+    /// Splits a scanned code from the end of `text`, and returns the text that was typed before the scan. Returns `None`
+    /// unless `text` ends with a valid code.
+    #[must_use]
+    pub fn split_from_end(text: &str) -> Option<(&str, Self)> {
+        let (before, digits) = split_last_chars(text, LENGTH)?;
+        let code = Self::from_digits(&Zeroizing::new(without_grouping(digits)))?;
+        // ISO/IEC 15424: `]`, a letter for the symbology, and a modifier. A Chinese input method types `】` for `]`.
+        let identifier = split_last_chars(before, 3).filter(|(_, identifier)| {
+            let letters: Vec<char> = identifier.chars().map(half_width).collect();
+            matches!(letters[..], [']' | '】', symbology, modifier] if symbology.is_ascii_alphabetic() && modifier.is_ascii_alphanumeric())
+        });
+        Some((identifier.map_or(before, |(typed, _)| typed), code))
+    }
+
+    fn from_digits(text: &str) -> Option<Self> {
         if text.len() != LENGTH || !text.bytes().all(|byte| byte.is_ascii_digit()) {
             return None;
         }
@@ -65,6 +86,11 @@ impl CodeDigits {
     pub fn reveal(&self) -> &str {
         &self.0
     }
+}
+
+/// Splits `text` before its last `count` characters, of which there must be at least one.
+fn split_last_chars(text: &str, count: usize) -> Option<(&str, &str)> {
+    Some(text.split_at(text.char_indices().nth_back(count - 1)?.0))
 }
 
 impl fmt::Debug for CodeDigits {
@@ -124,6 +150,22 @@ mod tests {
         for code in ProvinceId::ALL {
             let drawn = CodeDigits::draw(ProvinceId::new(code).expect("a province"), &ConstantRandom);
             assert_eq!(&drawn.reveal()[..2], "51", "province {code}");
+        }
+    }
+
+    #[test]
+    fn scanned_code_is_read_after_a_symbology_identifier_or_typed_text() {
+        let code = CodeDigits::draw(ProvinceId::new(44).expect("a province"), &ConstantRandom);
+        let digits = code.reveal();
+        for text in [format!("]C0{digits}"), format!("]Q1{digits}\r\n"), format!("{} {}", &digits[..4], &digits[4..])] {
+            assert_eq!(CodeDigits::parse(&text), Some(code.clone()), "{text}");
+        }
+        for text in [format!("0{digits}"), format!("{digits}0"), format!("]{digits}"), format!("{digits}.0")] {
+            assert_eq!(CodeDigits::parse(&text), None, "{text}");
+        }
+        for (typed, scanner) in [("12.50", ""), ("51", ""), ("12.5", "]C0"), ("12", "】Q1"), ("", "")] {
+            let text = format!("{typed}{scanner}{digits}");
+            assert_eq!(CodeDigits::split_from_end(&text), Some((typed, code.clone())), "{text}");
         }
     }
 

@@ -123,7 +123,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             break;
         }
         let after = upto.saturating_sub(RECORDS_PER_READ).max(oldest);
-        let read = match request.api().call(endpoints::audit_records(after, query.non_empty("msisdn"))).await {
+        let msisdn = query.non_empty("msisdn").map(|_| query.number("msisdn"));
+        let read = match request.api().call(endpoints::audit_records(after, msisdn.as_deref())).await {
             Ok(read) => read,
             Err(problem) => return Ok(page.render(Some(&problem))),
         };

@@ -6,14 +6,13 @@ use mpss_core::request_error::RequestError;
 use mpss_corporate::pages::staff::customers;
 use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::notation::plain_id;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::rails::call::Subject;
 use mpss_domain::rails::funding::BindingStatus;
 use mpss_domain::staff::Permission;
-use mpss_domain::{
-    AnyId, BindingId, CallId, Msisdn, OrderId, Outcome, PayerId, PaymentId, Refusal, SpId, State, half_width,
-};
+use mpss_domain::{AnyId, BindingId, CallId, Msisdn, OrderId, Outcome, PayerId, PaymentId, Refusal, SpId, State};
 use mpss_http::validation::request_id::RequestKey;
 use mpss_pages::builder::{Cell, PageBuilder, ROWS, Table};
 use mpss_pages::labelled::Labelled;
@@ -85,7 +84,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if let Some(field) = &mut page.layout.search {
         input.clone_into(field);
     }
-    let id: String = input.chars().map(half_width).collect::<String>().to_ascii_uppercase();
+    let id = plain_id(input);
     let kind = IDS.into_iter().find(|(letter, ..)| id.starts_with(*letter) && id.parse::<AnyId>().is_ok());
     let mut explain = |zh: &str, en: &str| {
         page.status(request.t(format!("已按{zh}查找“{input}”。"), format!("“{input}” was read as {en}.")));

@@ -1,6 +1,7 @@
 //! The staff operations of the API and their inputs, read from its OpenAPI document.
 
 use mpss_domain::staff::{Permission, Principal};
+use mpss_values::{PhoneNumber, Yuan};
 use serde_json::Value;
 
 use crate::capability::{Capability, FormLabels};
@@ -128,6 +129,10 @@ pub enum Kind {
     Boolean,
     /// An integer. Other text is sent as it is, because a rate may also be a percentage.
     Number,
+    /// A subscriber's number.
+    PhoneNumber,
+    /// An amount in yuan.
+    Yuan,
     /// An integer amount in fen, which the user enters in yuan.
     Fen,
     /// An array of texts or of numbers, separated by commas.
@@ -159,6 +164,11 @@ fn schema_name(schema: &'static Value) -> &'static str {
 fn has_type(schema: &'static Value, name: &str) -> bool {
     let is_named = |schema: &'static Value| schema["type"] == name || items(&schema["type"]).any(|one| one == name);
     is_named(schema) || items(&schema["oneOf"]).any(is_named)
+}
+
+/// Returns `true` if `schema` is that of a `T` in a request.
+fn has_format<T: mpss_values::Value>(schema: &'static Value) -> bool {
+    schema["pattern"].is_string() && schema["pattern"].as_str() == T::FORMAT.request_schema().pattern.as_deref()
 }
 
 /// Returns `true` if `help` has no word, other than articles and the like, that `label` lacks.
@@ -276,6 +286,8 @@ impl Operation {
             _ if has_type(schema, "integer") => Kind::Number,
             _ if has_type(schema, "object") || has_type(element, "object") => Kind::Json,
             _ if has_type(schema, "array") => Kind::List { of_numbers: has_type(element, "integer") },
+            _ if has_format::<Yuan>(schema) => Kind::Yuan,
+            _ if has_format::<PhoneNumber>(schema) => Kind::PhoneNumber,
             "password" => Kind::Secret,
             "date" => Kind::Day,
             _ if matches!(name.as_str(), "full_name" | "id_number") => Kind::Secret,

@@ -1,7 +1,7 @@
 //! HTML forms and query strings: `application/x-www-form-urlencoded`.
 
-use mpss_core::amount::has_thousands;
-use mpss_domain::{Msisdn, half_width, without_grouping};
+use mpss_core::amount::plain_yuan;
+use mpss_domain::{Msisdn, without_grouping};
 use zeroize::Zeroizing;
 
 /// Maximum number of fields in a form.
@@ -34,8 +34,7 @@ impl Fields {
 
     /// Returns a field as a normalized phone number, or unchanged if it is not one.
     pub fn number(&self, name: &str) -> String {
-        let given = self.get(name);
-        Msisdn::parse_lenient(given).map_or_else(|| given.to_owned(), |number| number.to_string())
+        plain_number(self.get(name))
     }
 
     /// Returns the trimmed value of a field unless it is empty.
@@ -77,26 +76,32 @@ impl Drop for Fields {
 }
 
 /// Digit-only fields.
-const DIGITS: [&str; 7] =
-    ["payment_password", "new_payment_password", "again", "card_pin", "card_number", "code", "quantity"];
-/// Amount fields, in yuan.
-const AMOUNTS: [&str; 3] = ["amount", "per_payment_limit", "daily_limit"];
+const DIGITS: [&str; 8] =
+    ["payment_password", "new_payment_password", "again", "card_pin", "card_number", "code", "sms_code", "quantity"];
+
+/// Returns `true` if a field of this name has an amount in yuan.
+fn is_amount(name: &str) -> bool {
+    ["amount", "price", "_limit"].iter().any(|end| name.ends_with(end)) || name.starts_with("cap_")
+}
 
 /// Normalizes full-width digits, digit grouping and currency signs. Other input is left for validation to reject.
 fn normalize(name: &str, value: String) -> String {
     if DIGITS.contains(&name) {
         let bare = Zeroizing::new(without_grouping(&value));
         // The SMS says "reply Y123456".
-        let bare = if name == "code" { bare.trim_start_matches(['Y', 'y']) } else { &bare };
+        let bare = if name.ends_with("code") { bare.trim_start_matches(['Y', 'y']) } else { &bare };
         if !bare.is_empty() && bare.bytes().all(|byte| byte.is_ascii_digit()) {
             return bare.to_owned();
         }
-    } else if AMOUNTS.contains(&name) {
-        let plain: String = value.chars().map(half_width).filter(|letter| !letter.is_whitespace()).collect();
-        let bare = plain.trim_start_matches(['¥', '￥']).trim_end_matches('元');
-        return if has_thousands(bare) { bare.replace(',', "") } else { bare.to_owned() };
+    } else if is_amount(name) {
+        return plain_yuan(&value);
     }
     value
+}
+
+/// Returns a phone number as the API writes it, or `text` if it is not one.
+pub(crate) fn plain_number(text: &str) -> String {
+    Msisdn::parse_lenient(text).map_or_else(|| text.to_owned(), |number| number.to_string())
 }
 
 fn decoded(text: &str) -> Option<String> {
@@ -138,6 +143,10 @@ mod tests {
             ("amount", "¥1,234.50元", "1234.50"),
             ("amount", "１２．５", "12.5"),
             ("amount", "1,5", "1,5"),
+            ("amount", "12 50", "12 50"),
+            ("price", "¥3.50", "3.50"),
+            ("cap_voice", "15元", "15"),
+            ("card_pin", "12345678.0", "12345678.0"),
             ("reason", "1 2", "1 2"),
         ] {
             assert_eq!(normalize(name, given.to_owned()), expected, "{name} {given}");

@@ -2,14 +2,14 @@
 
 use mpss_api::ApiProblem;
 use mpss_client::{Request, encoded, yuan};
-use mpss_core::amount::parse_yuan;
+use mpss_core::amount::{parse_yuan, plain_yuan};
 use mpss_domain::staff::Role;
 use mpss_http::{ErrorCode, Problem};
 use serde_json::{Value, json};
 
 use crate::builder::Field;
 use crate::catalogue::{Body, Input, Kind, Operation, Part};
-use crate::form::Fields;
+use crate::form::{Fields, plain_number};
 use crate::labels::{label, role_name};
 use crate::lang::Lang;
 
@@ -26,7 +26,8 @@ impl Input {
                 Field::checkboxes(name, title, Role::ALL.map(|role| (role.name(), role_name(lang, role))).into())
             }
             Kind::Text | Kind::Number | Kind::List { .. } => Field::input(name, title, "autocomplete=off"),
-            Kind::Fen => Field::input(name, title, "class=sum inputmode=decimal autocomplete=off"),
+            Kind::PhoneNumber => Field::input(name, title, "type=tel autocomplete=off"),
+            Kind::Yuan | Kind::Fen => Field::input(name, title, "class=sum inputmode=decimal autocomplete=off"),
             Kind::Secret => Field::input(name, title, "autocomplete=off spellcheck=false"),
             Kind::Day => Field::day(name, title),
             Kind::Document | Kind::Json => Field::text_area(name, title),
@@ -56,6 +57,15 @@ impl Input {
         }
     }
 
+    /// Returns a number or an amount that the user entered as the API writes it, and other text unchanged.
+    fn plain(&self, text: &str) -> String {
+        match self.kind {
+            Kind::PhoneNumber => plain_number(text),
+            Kind::Yuan | Kind::Fen => plain_yuan(text),
+            _ => text.to_owned(),
+        }
+    }
+
     /// Converts what the user entered. Text that is not of this type is left for the API to reject.
     fn parse(&self, text: &str) -> Result<Value, ApiProblem> {
         let invalid = |code, detail: String| ApiProblem::from(Problem::field(code, self.name.clone(), detail));
@@ -78,7 +88,7 @@ impl Input {
             }
             // Browsers send CRLF.
             Kind::Document => json!(text.replace("\r\n", "\n")),
-            Kind::Text | Kind::Secret | Kind::Day | Kind::Choice(_) => json!(text),
+            Kind::Text | Kind::PhoneNumber | Kind::Yuan | Kind::Secret | Kind::Day | Kind::Choice(_) => json!(text),
         })
     }
 }
@@ -90,8 +100,8 @@ impl Operation {
     /// `missing_field` names a parameter without a value.
     pub fn path_with(&self, fields: &Fields) -> Result<String, ApiProblem> {
         let mut parameters = self.inputs.iter().filter(|input| input.part == Part::Path);
-        parameters.try_fold(self.path.to_owned(), |path, Input { name, .. }| match fields.non_empty(name) {
-            Some(value) => Ok(path.replace(&format!("{{{name}}}"), &encoded(value))),
+        parameters.try_fold(self.path.to_owned(), |path, input @ Input { name, .. }| match fields.non_empty(name) {
+            Some(value) => Ok(path.replace(&format!("{{{name}}}"), &encoded(&input.plain(value)))),
             None => Err(Problem::field(ErrorCode::MissingField, name.clone(), "this field is required").into()),
         })
     }
@@ -101,7 +111,7 @@ impl Operation {
         let (mut request, mut body) = (Request::new(self.method, self.path_with(fields)?), json!({}));
         let is_prefilled = fields.non_empty(PREFILLED).is_some();
         for input in &self.inputs {
-            let text = fields.all(&input.name).join(",");
+            let text = input.plain(&fields.all(&input.name).join(","));
             let value = match (input.part, &input.kind) {
                 (Part::Query, _) if !text.is_empty() => {
                     request = request.query(&[(input.name.as_str(), text.as_str())]);

@@ -20,6 +20,7 @@ use mpss_core::request_error::accepted;
 use mpss_domain::command::{MemberLine, SetMembers};
 use mpss_domain::corporate::coverages::{Consent, FeeItem};
 use mpss_domain::{Command, CorporateId, Month, Msisdn, Outcome, PayerId, Refusal, Reply, half_width};
+use mpss_formats::amount::plain_yuan;
 use mpss_http::approval::operation_result;
 use mpss_http::validation::csv_file::{CsvFile, column_indexes};
 use mpss_http::validation::field;
@@ -108,7 +109,7 @@ fn read(
             let [given, rest @ ..] =
                 columns.map(|column| column.and_then(|at| row.get(at)).filter(|text| !text.is_empty()));
             let given = given.ok_or_else(|| missing("msisdn"))?;
-            let member = Msisdn::parse_lenient(given).map_or_else(|| field::msisdn("msisdn", given), Ok)?;
+            let member = field::lenient_msisdn("msisdn", given)?;
             msisdn = Some(member);
             let before = *first.entry(member).or_insert(number);
             if before != number {
@@ -140,11 +141,11 @@ fn parse_terms(
     };
     let items: String = items.unwrap_or_default().chars().map(half_width).collect();
     let items = items.split([';', ',', '|', '、', ' ']).filter(|item| !item.is_empty()).map(|item| {
-        let (name, cap) = item.split_once(':').map_or((item, None), |(name, cap)| (name, Some(cap.to_owned())));
+        let (name, cap) = item.split_once(':').map_or((item, None), |(name, cap)| (name, Some(plain_yuan(cap))));
         let known = FeeItem::ALL.iter().find(|known| known.chinese() == name);
         CorporateCoveredItem { item: known.map_or(name, |known| known.name()).into(), cap: cap.map(Into::into) }
     });
-    let rule = coverage::rule(rule, amount, &items.collect::<Vec<_>>())?;
+    let rule = coverage::rule(rule, amount.map(plain_yuan).as_deref(), &items.collect::<Vec<_>>())?;
     let payer = payer.map(|id| field::id::<PayerId>("payer_id", id)).transpose()?.or(default_payer);
     Ok(MemberLine {
         msisdn,

@@ -10,6 +10,7 @@ use mpss_client::encoded;
 use mpss_client::support::work_orders::AttachmentInfo;
 use mpss_cluster::blobs::BlobError;
 use mpss_core::accounting::import::not_stored;
+use mpss_domain::base::notation::{file_text, without_byte_order_mark};
 use mpss_domain::support::notes::Attachment;
 use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem};
@@ -19,14 +20,17 @@ use sha2::{Digest, Sha256};
 fn detect(file: &[u8]) -> Option<(&'static str, &'static [&'static str])> {
     let is_text = || {
         let is_printable = |letter: char| !letter.is_control() || letter.is_ascii_whitespace();
-        std::str::from_utf8(file).is_ok_and(|text| !text.is_empty() && text.chars().all(is_printable))
+        std::str::from_utf8(file).map(file_text).is_ok_and(|text| !text.is_empty() && text.chars().all(is_printable))
     };
     Some(match file {
         [0x89, b'P', b'N', b'G', b'\r', b'\n', 0x1a, b'\n', ..] => ("image/png", &["png"][..]),
         [0xff, 0xd8, 0xff, ..] => ("image/jpeg", &["jpg", "jpeg"][..]),
         [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => ("image/gif", &["gif"][..]),
         [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => ("image/webp", &["webp"][..]),
-        [b'%', b'P', b'D', b'F', b'-', ..] => ("application/pdf", &["pdf"][..]),
+        // Servers put a byte order mark or line breaks before a PDF file, and readers skip them.
+        _ if without_byte_order_mark(file.trim_ascii_start()).trim_ascii_start().starts_with(b"%PDF-") => {
+            ("application/pdf", &["pdf"][..])
+        }
         // Not `csv`: a spreadsheet would evaluate a stranger's formulas.
         _ if is_text() => ("text/plain", &["txt"][..]),
         _ => return None,
@@ -101,10 +105,15 @@ mod tests {
 
     #[test]
     fn type_and_extension_follow_the_contents() {
-        let cases: [(&[u8], &str, Option<&str>); 7] = [
+        let cases: [(&[u8], &str, Option<&str>); 12] = [
             (b"\x89PNG\r\n\x1a\n\0", "C:\\Users\\li\\receipt.PNG", Some("image/png receipt.PNG")),
             (b"\xff\xd8\xff\xe0", "../photo", Some("image/jpeg photo.jpg")),
             (b"%PDF-1.7", "setup.exe", Some("application/pdf setup.exe.pdf")),
+            (b"\xef\xbb\xbf%PDF-1.7\n%\xe2\xe3", "bill.pdf", Some("application/pdf bill.pdf")),
+            (b"\r\n%PDF-1.7\n%\xe2\xe3", "bill.pdf", Some("application/pdf bill.pdf")),
+            (b"\xef\xbb\xbf\n%PDF-1.4", "bill.pdf", Some("application/pdf bill.pdf")),
+            (b"MZ\x90\0%PDF-1.7", "bill.pdf", None),
+            (b"\xef\xbb\xbfpaid\r\n\x1a", "log.txt", Some("text/plain log.txt")),
             (b"<script>\r\n", "page.html", Some("text/plain page.html.txt")),
             (b"MZ\x90\0", "receipt.png", None),
             (b"PK\x03\x04", "receipt.txt", None),

@@ -7,8 +7,9 @@ use mpss_client::Request;
 use mpss_client::approvals::ApprovalResponse;
 use mpss_client::support::order_actions::{RefundIncidentRequest, incident, refund_incident};
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::base::notation::plain_id;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Command, OrderId, half_width};
+use mpss_domain::{Command, OrderId};
 use mpss_http::percent::encoded;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::layout::{FormError, status_of};
@@ -78,8 +79,8 @@ async fn render(request: &PageRequest, problem: Option<ApiProblem>) -> PageResul
 
 /// Returns the ids in the form, as pasted from a spreadsheet or a message.
 fn order_ids(request: &PageRequest) -> Vec<String> {
-    let text = request.form.get("order_ids").chars().map(half_width).collect::<String>().to_ascii_uppercase();
-    let ids = text.split(|letter: char| letter.is_whitespace() || ",，、;；".contains(letter));
+    let text = plain_id(request.form.get("order_ids"));
+    let ids = text.split(|letter: char| letter.is_whitespace() || ",、;".contains(letter));
     ids.filter(|id| !id.is_empty()).map(str::to_owned).collect()
 }
 

@@ -117,8 +117,3 @@ impl Fields {
         Err(Fault::new(line, columns.get(self.len()).map_or("", AsRef::as_ref), reason))
     }
 }
-
-/// Strips the leading `'` that stops spreadsheets from interpreting a field (accounting 3.2).
-pub(crate) fn unguarded(field: &str) -> &str {
-    field.strip_prefix('\'').unwrap_or(field)
-}

@@ -2,7 +2,9 @@
 
 use std::io::Read;
 
-use super::fields::{Fields, unguarded};
+use mpss_domain::base::notation::{is_blank_line, unguarded};
+
+use super::fields::Fields;
 use crate::text_lines::TextLines;
 use crate::{Fault, FileLimits, ReadError};
 
@@ -15,16 +17,16 @@ pub struct Row<'a> {
 }
 
 impl<'a> Row<'a> {
-    /// Returns the row's line number; the header is line 1.
+    /// Returns the row's line number, counted from 1.
     #[must_use]
     pub const fn line(&self) -> u64 {
         self.line
     }
 
-    /// Returns the field in `column` without a leading `'`, or an empty string if the file has no such column.
+    /// Returns the field in `column` without padding and a leading `'`, or an empty string if the file has no such column.
     #[must_use]
     pub fn get(&self, column: &str) -> &'a str {
-        self.header.iter().position(|name| name == column).map_or("", |at| unguarded(self.fields.get(at)))
+        self.header.iter().position(|name| name == column).map_or("", |at| unguarded(self.fields.get(at).trim()))
     }
 }
 
@@ -42,14 +44,19 @@ pub fn read(
 ) -> Result<(), ReadError> {
     let mut lines = TextLines::new(&mut file, limits);
     let mut fields = Fields::default();
-    let first = lines.next()?.ok_or_else(|| Fault::new(1, "", "the header is missing"))?;
-    fields.split_ours(&first, &[""])?;
-    let header: Vec<String> = (0..fields.len()).map(|at| fields.get(at).to_owned()).collect();
+    let header_at = loop {
+        let line = lines.next()?.ok_or_else(|| Fault::new(1, "", "the header is missing"))?;
+        if !is_blank_line(line.bytes) {
+            fields.split_ours(&line, &[""])?;
+            break line.number;
+        }
+    };
+    let header: Vec<String> = (0..fields.len()).map(|at| fields.get(at).trim().to_owned()).collect();
     if let Some(column) = required.iter().find(|column| header.iter().filter(|name| name == column).count() != 1) {
-        return Err(Fault::new(1, *column, "the header must have this column once").into());
+        return Err(Fault::new(header_at, *column, "the header must have this column once").into());
     }
     while let Some(line) = lines.next()? {
-        if line.bytes.iter().any(|byte| *byte != b',') {
+        if !is_blank_line(line.bytes) {
             let split = fields.split_ours(&line, &header).and_then(|()| fields.one_for_each(line.number, &header));
             each(split.map(|()| Row { line: line.number, header: &header, fields: &fields }));
         }

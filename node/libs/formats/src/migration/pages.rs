@@ -168,7 +168,7 @@ impl<R: BufRead> Source<R> {
                 break;
             }
             let row = self.header.row(number, &line, &mut self.fields).ok();
-            self.ahead.push_back((row.and_then(|row| row.get("msisdn").parse().ok()), line));
+            self.ahead.push_back((row.and_then(|row| Msisdn::parse_lenient(row.get("msisdn"))), line));
         }
         Ok(())
     }

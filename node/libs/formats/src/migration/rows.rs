@@ -1,7 +1,9 @@
 //! The header and the rows of one file.
 
+use mpss_domain::base::notation::{is_blank_line, unguarded, without_byte_order_mark};
+
 use super::{FileEntry, FileError, FileKind, Part};
-use crate::csv::fields::{Fields, StrayQuote, unguarded};
+use crate::csv::fields::{Fields, StrayQuote};
 use crate::text_lines::Encoding;
 
 /// The first line of a file.
@@ -63,9 +65,7 @@ impl Header {
         };
         let mut header = Self { file, encoding: entry.encoding, columns: Vec::new() };
         let mut fields = Fields::default();
-        header
-            .split(1, line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line), &mut fields)
-            .map_err(|error| vec![error])?;
+        header.split(1, without_byte_order_mark(line), &mut fields).map_err(|error| vec![error])?;
         let mut errors = Vec::new();
         for at in 0..fields.len() {
             match file.columns().iter().find(|name| **name == fields.get(at).trim_start_matches('\u{feff}')) {
@@ -84,7 +84,7 @@ impl Header {
     pub fn read(&self, part: &Part, mut each: impl FnMut(Result<Row<'_>, FileError>)) {
         let mut fields = Fields::default();
         for (line, bytes) in (part.first_line..).zip(part.lines.split_inclusive(|byte| *byte == b'\n')) {
-            if !matches!(bytes, b"\n" | b"\r\n") {
+            if !is_blank_line(bytes) {
                 each(self.row(line, bytes, &mut fields));
             }
         }

@@ -13,6 +13,8 @@ use crate::{Fault, ReadError, time};
 /// The tags that may follow the text of an entry. There, anything else is text, such as the wrapped time `:20:15`.
 const ENTRY_TAGS: [&str; 9] = ["60", "60F", "60M", "61", "62", "62F", "62M", "86", "NS"];
 const HEADER_TAGS: [&str; 5] = ["13", "13D", "20", "25", "25P"];
+/// Maximum length of field 61 without its supplementary details, in bytes.
+const ENTRY_BYTES_MAX: usize = 65;
 
 pub(super) fn read(file: &mut dyn Read, encoding: Encoding, reader: &mut PageReader<'_, '_>) -> Result<(), ReadError> {
     let (mut file, is_converted) = utf8(file, |_| None)?;
@@ -85,7 +87,11 @@ impl Message {
         let column = offset + line.len() - value.len() + 1;
         let position_of = |tag: &'static str| Position::Field { line: at, column, tag };
         if matches!(tag, "" | "86" | "NS") {
-            let Some(Entry { text, .. }) = &mut self.entry else { return Ok(()) };
+            let Some(Entry { line: start, text, .. }) = &mut self.entry else { return Ok(()) };
+            if field.is_none() && text.is_empty() && start.len() < ENTRY_BYTES_MAX && is_wrapped(start) {
+                start.push_str(self.encoding.decode_free_text(value).trim());
+                return Ok(());
+            }
             if field.is_some() || joins_reference(text, value) {
                 text.push(b' ');
             }
@@ -134,6 +140,13 @@ impl Message {
         reader.add(at, booking.credit, booking.amount_fen)?;
         reader.emit(&Booking { at, text: &self.encoding.decode_free_text(&text), ..booking })
     }
+}
+
+/// Returns `true` if a field 61 ends before its type is complete, so that the next line continues it.
+fn is_wrapped(start: &str) -> bool {
+    let after_amount = start.rsplit(|letter: char| letter.is_ascii_digit() || letter == ',').next().unwrap_or_default();
+    let ends_in_type = after_amount.starts_with('N') && after_amount.len() < "NTRF".len();
+    entry(start).is_none_or(|booking| ends_in_type && booking.reference.is_empty() && booking.bank_reference.is_empty())
 }
 
 /// Returns `true` if appending `line` to `text` would run a complete payout reference into another number.

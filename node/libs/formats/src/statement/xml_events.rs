@@ -4,6 +4,7 @@
 use std::io::{self, BufRead, BufReader, Read};
 
 use encoding_rs::Encoding;
+use mpss_domain::base::notation::file_text;
 use quick_xml::events::{BytesStart, Event};
 
 use crate::text_lines::utf8;
@@ -97,7 +98,7 @@ pub(super) fn walk(
             Event::Eof => return Err(fault("unexpected end of document")),
             Event::Empty(_) | Event::Decl(_) | Event::PI(_) | Event::Comment(_) => {}
         }
-        if open.is_empty() && !text.trim().is_empty() {
+        if open.is_empty() && !file_text(text.trim()).trim().is_empty() {
             return Err(Fault::new(at, "", "text outside of an XML document").into());
         }
         if text.len() > limits.line_bytes_max {

@@ -2,18 +2,16 @@
 
 use std::io::Read;
 
+use mpss_domain::base::notation::{END_OF_FILE, without_text_formula};
 use mpss_domain::{BusinessDay, LogTime};
 
 use super::columns::{Column, Header};
 use super::description::{RowCondition, Table, Unit, fits};
-use crate::amount::{digits, fen_of_yuan, printed};
+use crate::amount::{printed_integer, printed_yuan};
 use crate::archive::{self, File, Members};
 use crate::csv::fields::{Fields, StrayQuote};
 use crate::text_lines::{Encoding, Ending, TextLine, TextLines, utf8};
 use crate::{Fault, FileLimits, ReadError, time};
-
-/// The character with which DOS programs end a file.
-const END_OF_FILE: char = '\x1a';
 
 /// A classified line.
 pub(super) enum ScannedLine<'a> {
@@ -56,11 +54,8 @@ impl Row<'_> {
         let text = self.get(column);
         match self.table.unit {
             _ if text.is_empty() => Ok(0),
-            Unit::Fen => {
-                let fen = printed(text, digits).filter(|_| !text.contains(['¥', '￥', '元']));
-                fen.ok_or_else(|| self.not(column, "an amount in fen"))
-            }
-            Unit::Yuan => printed(text, fen_of_yuan).ok_or_else(|| self.not(column, "an amount in yuan and whole fen")),
+            Unit::Fen => printed_integer(text).ok_or_else(|| self.not(column, "an amount in fen")),
+            Unit::Yuan => printed_yuan(text).ok_or_else(|| self.not(column, "an amount in yuan and whole fen")),
         }
     }
 
@@ -82,9 +77,7 @@ impl Row<'_> {
 }
 
 fn trim<'a>(table: &Table, field: &'a str) -> &'a str {
-    let field = field.trim_matches(|letter: char| letter.is_whitespace() || table.strip.contains(letter));
-    // Exports for spreadsheets write long numbers as `="0417"`.
-    field.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).unwrap_or(field)
+    without_text_formula(field.trim_matches(|letter: char| letter.is_whitespace() || table.strip.contains(letter)))
 }
 
 /// Scans the details file and returns its number of lines.

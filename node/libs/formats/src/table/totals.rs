@@ -3,7 +3,7 @@
 use super::description::{Check, Table};
 use super::rows::Row;
 use crate::Fault;
-use crate::amount::{digits, printed};
+use crate::amount::printed_integer;
 
 pub(super) struct Tally<'a> {
     /// `None` when the layout has no totals.
@@ -36,7 +36,7 @@ impl<'a> Tally<'a> {
             _ if *optional && row.header.position(total).is_none() => Ok(None),
             ("", _) => row.header.require([total]).and(Err(row.not(total, "a total"))),
             (_, Some(_)) => row.fen(total).map(Some),
-            (count, None) => printed(count.strip_suffix(".0").unwrap_or(count), digits)
+            (count, None) => printed_integer(count.strip_suffix(".0").unwrap_or(count))
                 .map(Some)
                 .ok_or_else(|| row.not(total, "a count")),
         };

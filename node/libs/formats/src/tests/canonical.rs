@@ -78,7 +78,7 @@ fn error_names_first_invalid_position() {
             (",400,", ",401,", "incomplete 4 amount_fen"),
             (",400,2", ",400,3", "incomplete 4 fee_fen"),
             ("0,done", "0,failed", "incomplete 4 amount_fen"),
-            ("500,2,done,2026-11-23\n", "500,2,done,2026-11-23\n\n", "incomplete 5"),
+            ("500,2,done,2026-11-23\n", "500,2,done,2026-11-23\n\n0\n", "incomplete 6"),
             ("500,2,done,2026-11-23", "500,2,done,2026-11-22", "mismatch 4 day"),
             ("500,2,done,2026-11-23", "501,2,done,2026-11-22", "incomplete 4 amount_fen"),
             (SP, "bank", "mismatch 4 our_id"),

@@ -36,6 +36,31 @@ fn mt940_dialects_yield_the_same_line() {
 }
 
 #[test]
+fn mt940_entry_may_be_wrapped_anywhere_before_its_reference() {
+    let entry = "2611231123DY132,43NTRFR1//B1";
+    let whole = mt940(&format!(":61:{entry}\ndetails\n:86:text"), "867,57");
+    for at in 0.."2611231123DY132,43NTRF".len() {
+        let (start, end) = entry.split_at(at);
+        assert_eq!(mt940(&format!(":61:{start}\r\n{end}\ndetails\n:86:text"), "867,57"), whole, "{start}");
+    }
+    let cut = message("1", 23, "1000,", ":61:2611231123DY\n:86:132,43NTRF", "867,57");
+    assert!(Reader::of("mt940").outcome(cut.as_bytes()).starts_with("incomplete 4"));
+}
+
+#[test]
+fn every_layout_ignores_blank_lines_and_an_end_of_file_mark_at_the_end() {
+    for (name, file) in GOLDEN.iter().filter(|(name, _)| *name != "alipay_trade") {
+        let reader = Reader::of(name);
+        let whole = reader.lines(file);
+        let unterminated = file.strip_suffix(b"\r\n").or(file.strip_suffix(b"\n")).unwrap_or(file);
+        for (start, end) in [(*file, "\r\n \n"), (*file, "\x1a"), (*file, "\x1a\r\n"), (unterminated, "\x1a")] {
+            let read = reader.read(&[start, end.as_bytes()].concat()).map_err(|error| error.to_string());
+            assert_eq!(read.map(|(lines, _)| lines).as_ref(), Ok(&whole), "{name} {end:?}");
+        }
+    }
+}
+
+#[test]
 fn statement_with_a_creation_time_or_period_is_as_of_the_earliest() {
     for (name, from, to, hour) in [
         ("mt940", ":60F:", ":13D:2611230600+0000\n:60F:", 14),

@@ -144,7 +144,10 @@ fn receipt_round_trips_and_invalid_receipt_is_rejected() {
     let parsed =
         Receipt { province: 44, file_number: 57, sha256: [0xd1; 32], accepted: 1, rejected: rejected.to_vec() };
     assert_eq!(text(parsed.to_bytes()), receipt());
-    assert_eq!(Receipt::parse(receipt().replace('\n', "\r\n").trim_end().as_bytes()), Ok(parsed));
+    for end in ["", "\r\n\r\n", "\n \n", "\x1a", "\r\n\x1a"] {
+        let file = format!("\u{feff}{}{end}", receipt().replace('\n', "\r\n").trim_end());
+        assert_eq!(Receipt::parse(file.as_bytes()).as_ref(), Ok(&parsed), "{end:?}");
+    }
     for (from, to, line, column) in [
         ("RECEIPT|1", "RECEIPT|2", 1, "version"),
         ("|d1", "|", 1, "sha256"),

@@ -4,6 +4,7 @@ use std::fmt;
 
 use mpss_domain::NationalCode;
 use mpss_domain::base::encrypted::EncryptedIdentity;
+use mpss_domain::base::notation::plain_chars;
 use mpss_domain::compliance::persons::NationalKey;
 use mpss_domain::compliance::persons::{Identity, PersonKey};
 use mpss_domain::support::recovery::IdDocumentCheck;
@@ -127,9 +128,20 @@ pub struct PersonName(Zeroizing<String>);
 impl PersonName {
     /// Parses a name of 2 to 50 characters: letters of any script, middle dots and spaces. Characters of the private
     /// use area are accepted, because the population register encodes rare Chinese characters there.
+    ///
+    /// The dots that keyboards offer instead of the middle dot are converted to it. A full stop is converted only in a
+    /// name without Latin letters, where it cannot mark an initial.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
-        let name = Zeroizing::new(text.trim().replace(['•', '・', '‧'], "·"));
+        let is_latin = plain_chars(text).any(|letter| letter.is_ascii_alphabetic());
+        let is_dot = |letter: char| "·•・･‧∙⋅".contains(letter) || !is_latin && ".。".contains(letter);
+        let mut plain = Zeroizing::new(String::with_capacity(2 * text.len()));
+        plain.extend(plain_chars(text).map(|letter| if is_dot(letter) { '·' } else { letter }));
+        let parts: Vec<&str> = plain.split('·').map(str::trim).collect();
+        if parts.contains(&"") {
+            return None;
+        }
+        let name = Zeroizing::new(parts.join("·"));
         let is_allowed = |letter: char| letter.is_alphabetic() || matches!(letter, '·' | ' ' | '\u{e000}'..='\u{f8ff}');
         ((2..=50).contains(&name.chars().count()) && name.chars().all(is_allowed)).then_some(Self(name))
     }
@@ -343,6 +355,24 @@ mod tests {
         assert_eq!(parse("hkg：h1234 5678").unwrap().reveal(), "HKG:H12345678");
         for wrong in ["CHN:E12345678", "US:123456789", "840:123456789", "USA:1234", "USA:12345:6", ":"] {
             assert_eq!(parse(wrong), Err(IdNumberError::TravelDocument), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn name_has_a_middle_dot_for_any_dot_between_its_parts() {
+        for text in [
+            "阿依·买买提",
+            "阿依.买买提",
+            "阿依．买买提",
+            "阿依。买买提",
+            "阿依 • 买买提",
+            "\u{202d}阿依･买买提\u{3000}",
+        ] {
+            assert_eq!(PersonName::parse(text).expect(text).reveal(), "阿依·买买提");
+        }
+        assert_eq!(PersonName::parse("ＪＯＨＮ SMITH").unwrap().reveal(), "JOHN SMITH");
+        for text in ["J.SMITH", "张三。", "·张三", "阿依..买买提", "··", "张3", "张"] {
+            assert!(PersonName::parse(text).is_none(), "{text}");
         }
     }
 

@@ -3,6 +3,7 @@
 
 use csv::StringRecord;
 use encoding_rs::{Encoding, GB18030, GBK, UTF_8};
+use mpss_domain::base::notation::{file_text, is_blank_line, without_text_formula};
 
 use crate::{ErrorCode, Problem};
 
@@ -64,7 +65,14 @@ fn is_mostly_invalid(text: &str) -> bool {
 /// Returns `true` if `text` has no character from U+0800 up and `bytes` are valid Chinese in GB18030. Some short GBK
 /// strings are also valid UTF-8.
 fn is_likely_gb18030(text: &str, bytes: &[u8]) -> bool {
-    if text.is_ascii() || text.chars().any(|character| character >= '\u{800}') {
+    // `¥` in UTF-8 is 楼 in GBK, which does not stand alone before a number.
+    let is_currency_sign = |(at, found): (usize, &str)| {
+        found == "¥"
+            && text[..at].ends_with([',', '"', ':', '\r', '\n'])
+            && text[at + found.len()..].starts_with(|next: char| next.is_ascii_digit())
+    };
+    let mut others = text.match_indices(|character: char| !character.is_ascii());
+    if others.all(is_currency_sign) || text.chars().any(|character| character >= '\u{800}') {
         return false;
     }
     let (chinese, damaged) = GB18030.decode_without_bom_handling(bytes);
@@ -114,8 +122,10 @@ fn fields_of(text: &str) -> Option<StringRecord> {
 impl CsvFile {
     /// Parses a file, stopping after `rows_max + 1` rows. Returns `None` if it has no valid header line.
     pub fn read(text: &str, rows_max: usize) -> Option<Self> {
+        let text = file_text(text);
         let text_of = |line: &Line| &text[line.from..line.to];
-        let (skipped, first) = lines_from(text, 0).enumerate().find(|(_, line)| !text_of(line).trim().is_empty())?;
+        let (skipped, first) =
+            lines_from(text, 0).enumerate().find(|(_, line)| !is_blank_line(text_of(line).as_bytes()))?;
         let mut header = Some(text_of(&first)).filter(|text| has_balanced_quotes(text)).and_then(fields_of)?;
         header.truncate(filled_in(&header));
         let is_row = |line: &Line| matches!(parse_row(text_of(line), header.len()), Some(Ok(_)));
@@ -172,7 +182,7 @@ pub fn column_indexes<const COLUMNS: usize>(
 fn parse_row(row: &str, columns: usize) -> Option<Result<StringRecord, Problem>> {
     let reject = |detail: String| Some(Err(Problem::field(ErrorCode::InvalidText, "line", detail)));
     // Empty lines do not count towards the row limit, so they must be cheap to skip.
-    if row.trim().is_empty() {
+    if is_blank_line(row.as_bytes()) {
         return None;
     }
     if !has_balanced_quotes(row) {
@@ -191,7 +201,7 @@ fn parse_row(row: &str, columns: usize) -> Option<Result<StringRecord, Problem>>
             "{rounded} is a number that a spreadsheet has rounded: format the column as text and enter it again"
         ));
     }
-    Some(Ok(fields.iter().map(as_entered).collect()))
+    Some(Ok(fields.iter().map(without_text_formula).collect()))
 }
 
 /// Returns `true` for the scientific notation to which spreadsheets round numbers of more than 11 digits:
@@ -208,11 +218,6 @@ fn is_rounded(field: &str) -> bool {
 fn is_placeholder(field: &str) -> bool {
     const ERRORS: [&str; 8] = ["#N/A", "#REF!", "#VALUE!", "#NAME?", "#DIV/0!", "#NUM!", "#NULL!", "#SPILL!"];
     ERRORS.contains(&field) || field.len() > 2 && field.bytes().all(|byte| byte == b'#')
-}
-
-/// Removes the formula that makes a spreadsheet treat a number as a string: `="00123"` becomes `00123`.
-fn as_entered(field: &str) -> &str {
-    field.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"')).unwrap_or(field)
 }
 
 #[cfg(test)]
@@ -242,6 +247,14 @@ mod tests {
         let file = CsvFile::read("a,b,,\n1,2,,\n,,,\n,,\n3,,\n", 100).expect("a header");
         assert_eq!(file.header.iter().collect::<Vec<_>>(), ["a", "b"]);
         assert_eq!(read("a,b,,\n1,2,,\n,,,\n,,\n3,,\n"), [(2, "1|2".to_owned()), (5, "3|".to_owned())]);
+    }
+
+    #[test]
+    fn end_of_file_mark_and_blank_lines_are_ignored() {
+        for text in ["a,b\n1,2\x1a", "a,b\r\n1,2\r\n\x1a", "a,b\n1,2\n\n\x1a\r\n"] {
+            assert_eq!(read(text), [(2, "1|2".to_owned())], "{text:?}");
+        }
+        assert_eq!(read(",\na,b\n1,2"), [(3, "1|2".to_owned())]);
     }
 
     #[test]
@@ -311,7 +324,7 @@ mod tests {
 
     #[test]
     fn undeclared_gbk_file_is_rejected() {
-        for word in ["双色球", "茅台", "茅台,茅台"] {
+        for word in ["双色球", "茅台", "茅台,茅台", "a,3楼1"] {
             let (gb, _, _) = GB18030.encode(word);
             let problem = decode("text/csv", &gb).expect_err(word);
             assert_eq!((problem.code(), problem.field_name()), ("invalid_text", Some("body")), "{word}");
@@ -319,6 +332,7 @@ mod tests {
         }
         assert_eq!(decode("text/csv; charset=utf-8", "Café".as_bytes()).ok().as_deref(), Some("Café"));
         assert_eq!(decode("text/csv", "Café 咖啡".as_bytes()).ok().as_deref(), Some("Café 咖啡"));
+        assert_eq!(decode("text/csv", "a,¥50.00".as_bytes()).ok().as_deref(), Some("a,¥50.00"));
         // A corrupt character fails only its own row.
         let damaged = [&"双色球\n".as_bytes()[1..], "双色球".as_bytes()].concat();
         assert!(decode("text/csv", &damaged).expect("text").starts_with("\u{fffd}"));

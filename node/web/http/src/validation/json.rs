@@ -1,6 +1,7 @@
 //! Strict JSON parsing: unknown fields, duplicate fields and trailing data are rejected, and errors name the field.
 
 pub use mpss_client::{Secret, Str};
+use mpss_domain::base::notation::without_byte_order_mark;
 use serde::Deserialize;
 
 use crate::{ErrorCode, Problem};
@@ -8,7 +9,7 @@ use crate::{ErrorCode, Problem};
 /// Parses one JSON object. Valid input takes one pass; after a failure a second pass finds the invalid field.
 pub fn parse<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Problem> {
     // Some editors and spreadsheets write a byte order mark.
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
+    let body = without_byte_order_mark(body);
     // serde would also accept an array, and assign its values to the fields in order.
     if body.iter().find(|byte| !byte.is_ascii_whitespace()) != Some(&b'{') {
         return Err(not_an_object(body));

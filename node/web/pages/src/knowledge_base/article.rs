@@ -11,6 +11,7 @@
 //! ```
 
 use mpss_domain::accounts::Language;
+use mpss_domain::base::notation::file_text;
 
 use super::figures::{self, Figures};
 use super::markdown::{self, LocalLinks};
@@ -62,7 +63,7 @@ impl Article {
     /// The line of the first fault, from 1, and its description.
     pub(super) fn parse(slug: &str, language: Language, source: &str) -> Result<Self, (usize, String)> {
         // Editors on Windows write a byte order mark.
-        let source = source.trim_start_matches('\u{feff}');
+        let source = file_text(source);
         for (number, line) in (1..).zip(source.lines()) {
             figures::check(line).map_err(|reason| (number, reason))?;
         }

@@ -11,6 +11,7 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{AdjustmentSummary, DifferenceFileResult, DifferenceLine};
 use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision};
+use mpss_domain::base::notation::unguarded;
 use mpss_domain::command::Adjust;
 use mpss_domain::{Command, Refusal, State as ProvinceState};
 use mpss_http::validation::csv_file::{self, CsvFile};
@@ -52,8 +53,8 @@ fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem>
     }
     let all = rows.len();
     let parse = |row: csv::StringRecord| {
-        let [id, resolution, note, sp] = columns
-            .map(|position| position.map_or("", |position| row[position].strip_prefix('\'').unwrap_or(&row[position])));
+        let [id, resolution, note, sp] =
+            columns.map(|position| position.map_or("", |position| unguarded(&row[position])));
         if resolution.is_empty() {
             return Ok(None);
         }

@@ -5,6 +5,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_domain::accounting::terms::LAYOUT_BYTES_MAX;
+use mpss_domain::base::notation::file_text;
 use mpss_domain::command::SetLayout;
 use mpss_domain::{Command, LayoutName, Refusal, State as ProvinceState};
 use mpss_formats::{Layout, LayoutError};
@@ -94,7 +95,7 @@ pub(crate) async fn propose(
     } else {
         let text =
             std::str::from_utf8(&call.body).map_err(|_| Problem::field(ErrorCode::InvalidText, "body", "not UTF-8"))?;
-        LayoutJson { text: text.trim_start_matches('\u{feff}').to_owned(), ..LayoutJson::default() }
+        LayoutJson { text: file_text(text).to_owned(), ..LayoutJson::default() }
     };
     checks::as_in_path("name", request.name.as_deref(), &name)?;
     let make = |_: &ProvinceState| {

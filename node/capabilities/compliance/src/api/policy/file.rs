@@ -13,6 +13,7 @@ use std::fmt::Write;
 
 pub use mpss_client::compliance::policy::PolicyFileError as FileProblem;
 use mpss_domain::LogTime;
+use mpss_domain::base::notation::file_text;
 use mpss_domain::policy::{KeyProblem, Policies, PolicyKey, PolicySetting, PolicyValue, is_accounting_key};
 use mpss_http::validation::{field, text};
 use toml::de::{DeTable, DeValue};
@@ -57,7 +58,7 @@ struct Reader {
 /// # Errors
 /// Every problem, in the order of the file. A line with a syntax error has only one.
 pub fn read(source: &str, active: &Policies) -> Result<PolicyFile, Vec<FileProblem>> {
-    let source = source.strip_prefix('\u{feff}').unwrap_or(source);
+    let source = file_text(source);
     let ((document, errors), known) = (DeTable::parse_recoverable(source), active.keys());
     let mut reader = Reader::default();
     reader.read_table("", document.get_ref(), &known);

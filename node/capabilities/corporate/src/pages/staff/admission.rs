@@ -4,6 +4,7 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::SpDocument;
 use mpss_client::corporate::customers::{self, CorporateAdmissionRequest, CorporateMandateRequest};
+use mpss_domain::base::notation::plain_id;
 use mpss_domain::corporate::customers::CustomerKind;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Field, Form, PageBuilder};
@@ -13,7 +14,6 @@ use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::CORPORATE;
 
 use super::super::labels;
-use super::customers::normalized;
 use super::{purpose_field, request_approval};
 
 pub(super) const PATH: &str = "/corporate/new";
@@ -33,7 +33,7 @@ pub(super) async fn submit(request: PageRequest) -> PageResult {
     let call = customers::admit(&CorporateAdmissionRequest {
         name: form.get("name").to_owned(),
         kind: form.get("kind").into(),
-        credit_code: normalized(form.get("credit_code")),
+        credit_code: plain_id(form.get("credit_code")),
         contact_msisdn: form.number("contact_msisdn").into(),
         documents: vec![SpDocument {
             kind: "business_licence".into(),

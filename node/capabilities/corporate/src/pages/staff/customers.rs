@@ -2,10 +2,11 @@
 
 use mpss_api::ApiProblem;
 use mpss_client::corporate::customers::{self, CorporateCustomerListResponse, CorporateCustomerResponse};
+use mpss_domain::CorporateId;
 use mpss_domain::base::credit_code::CreditCode;
+use mpss_domain::base::notation::plain_id;
 use mpss_domain::corporate::customers::CustomerStatus;
 use mpss_domain::staff::Permission;
-use mpss_domain::{CorporateId, half_width};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
@@ -15,18 +16,13 @@ use mpss_pages::routes::CORPORATE;
 use super::super::labels;
 use super::{admission, customer_cell, present};
 
-/// Returns an id or a credit code as the API spells it.
-pub(super) fn normalized(text: &str) -> String {
-    text.chars().map(half_width).collect::<String>().to_ascii_uppercase()
-}
-
 /// Reads a page of the customers that have the credit code `text`, or whose name contains it.
 async fn find(
     request: &PageRequest,
     text: &str,
     filters: &[(&str, &str)],
 ) -> Result<CorporateCustomerListResponse, ApiProblem> {
-    let (code, mut call) = (normalized(text), customers::customers(filters));
+    let (code, mut call) = (plain_id(text), customers::customers(filters));
     if code.parse::<CreditCode>().is_ok() {
         call = call.query(&[("credit_code", code.as_str())]);
     } else if !text.is_empty() {
@@ -66,7 +62,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         return Ok(request.redirect(&format!("{CORPORATE}/{own}")));
     }
     request.require_staff(Permission::CorporateRead)?;
-    if let Ok(id) = normalized(text).parse::<CorporateId>() {
+    if let Ok(id) = plain_id(text).parse::<CorporateId>() {
         return Ok(request.redirect(&format!("{CORPORATE}/{id}")));
     }
     let filters = present(&request.query, &["status", "cursor"]);

@@ -1,6 +1,5 @@
 //! The validation of a row's cells, which collects all errors instead of stopping at the first.
 
-use mpss_domain::base::time::IdError;
 use mpss_domain::{BusinessDay, Money, Msisdn};
 use mpss_formats::migration::{FileError, Row};
 use mpss_http::validation::field;
@@ -91,11 +90,12 @@ pub(super) fn fen(column: &'static str, text: &str) -> Result<Money, Problem> {
 
 pub(super) fn msisdn(column: &'static str, text: &str) -> Result<Msisdn, Problem> {
     let detail = "11 digits that start with 1; a spreadsheet damages them";
-    text.parse().map_err(|_| Problem::field(ErrorCode::InvalidMsisdn, column, detail))
+    Msisdn::parse_lenient(text).ok_or_else(|| Problem::field(ErrorCode::InvalidMsisdn, column, detail))
 }
 
 pub(super) fn day(column: &'static str, text: &str) -> Result<BusinessDay, Problem> {
-    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidTime, column, detail))
+    BusinessDay::parse_lenient(text)
+        .ok_or_else(|| Problem::field(ErrorCode::InvalidTime, column, "a date looks like 2026-11-23"))
 }
 
 /// Parses a day that is not after `today`.

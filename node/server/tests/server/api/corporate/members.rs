@@ -118,7 +118,7 @@ async fn file_with_twelve_errors_has_988_members_and_the_same_answer_again() {
 async fn file_from_a_spreadsheet_is_read_and_a_short_number_is_refused() {
     let here = CorporateFixture::open().await;
     let csv = "msisdn,rule,amount,items\n1890000011.0,full,,\n18900000105.0,full,,\n'18900000106,fixed,¥50.00,\n\
-               18900000107,by_item,,voice：15元\n1.89E+10,full,,\n\x1a";
+               18900000107,by_item,,voice:¥15\n1.89E+10,full,,\n\x1a";
     let file = upload(&here.ours.path(&format!("/member-files?payer_id={}", here.ours.payer)), csv);
     let (errors, counts) = refused(&here.as_admin(file).await);
     assert_eq!(errors, ["2 invalid_msisdn msisdn", "6 invalid_text line"]);

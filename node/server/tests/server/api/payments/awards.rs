@@ -151,7 +151,7 @@ async fn award_file_is_imported_by_line_and_is_idempotent() {
          L-2,{first},{winner},3.00,virtual\n\
          L-3,{second},{winner},1.00,gold\n\
          \"L-4\", {second} ,{winner},18.00,virtual\n\
-         L-5,{second},{winner},4.00,virtual\n"
+         L-5,{second},'{winner},¥4.00,virtual\n"
     );
     let send = |key: &str| {
         let path = format!("/v1/sps/{sp}/award-files");

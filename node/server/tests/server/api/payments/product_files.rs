@@ -49,7 +49,7 @@ async fn each_line_of_product_file_has_own_result() {
     let file = format!(
         "\u{feff}price,title,reference,scope,application,sp_id,delivery_deadline_ms\r\n\
          1.00,双色球,r1,local,lottery,{sp},30000\r\n\
-         2.00,\"one, two\",r2,roaming,ticketing,{sp},\r\n\
+         ¥2.00,\"one, two\",r2,roaming,ticketing,{sp},\r\n\
          1.0.0,a,r3,local,lottery,{sp},\r\n\
          1.001,a,r4,local,lottery,{sp},\r\n\
          10000000.01,a,r5,local,lottery,{sp},\r\n\

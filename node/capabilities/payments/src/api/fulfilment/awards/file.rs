@@ -11,6 +11,7 @@ use mpss_api::api_state::ApiState;
 use mpss_core::caller::CallerRequest;
 use mpss_core::request_error::{RequestError, accepted};
 use mpss_domain::{Command, Outcome, Refusal, SpId, command};
+use mpss_formats::amount::plain_yuan;
 use mpss_http::validation::amount::amount;
 use mpss_http::validation::csv_file::{self, CsvFile};
 use mpss_http::validation::field;
@@ -187,8 +188,8 @@ fn parse_line(sp: SpId, [reference, order, msisdn, prize, kind]: &FileLine) -> R
         key: key_of(sp, &reference),
         reference,
         order: field::id("order_id", order)?,
-        msisdn: field::msisdn("msisdn", msisdn)?,
-        prize: amount("prize", prize)?,
+        msisdn: field::lenient_msisdn("msisdn", msisdn)?,
+        prize: amount("prize", &plain_yuan(prize))?,
         requested_kind: field::parse_as::<AccountKind>("account_kind", kind)?,
     }))
 }
