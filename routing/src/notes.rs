@@ -10,7 +10,7 @@ use mpss_domain::accounting::cdrs::ProductDetails;
 use mpss_domain::accounting::notes::{ClearingDays, Note};
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::products::Application;
-use mpss_domain::{AwardId, BusinessDay, Channel, Command, CommandEnvelope, Money, Origin, ProvinceId};
+use mpss_domain::{AwardId, BusinessDay, Channel, Command, CommandEnvelope, LogTime, Money, Origin, ProvinceId};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -37,6 +37,9 @@ pub struct NamedDays {
     /// For a reversal or refund, the day of the purchase's clearing entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purchase_day: Option<String>,
+    /// For a held payment, the last moment for its capture, in ms since the Unix epoch, if its provider has set one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub capture_by_ms: Option<u64>,
 }
 
 /// Parses the [`PRODUCT_HEADER`] received with `pay`. Returns `None` if it is malformed.
@@ -100,7 +103,11 @@ impl Exchange {
             }
             _ => ClearingDays { purchase: day(named.purchase_day), event: day(named.clearing_day) },
         };
-        let note = (days != ClearingDays::default()).then(|| Box::new(Note::Days(days)));
+        let note = match (&command, named.capture_by_ms) {
+            // A payment that is still held has no clearing entry.
+            (Command::RecordHold(_), Some(at)) => Some(Box::new(Note::CaptureBy(LogTime(at)))),
+            _ => (days != ClearingDays::default()).then(|| Box::new(Note::Days(days))),
+        };
         CommandEnvelope { request: None, origin: Origin::Province { note, evidence: None }, command }
     }
 }
@@ -135,6 +142,6 @@ fn header(note: Note) -> Option<(String, String)> {
             format!("{sp};{product};{quantity};{};{}", application.name(), channel.name()),
         )),
         Note::Tax(_, tax) => Some((TAX_HEADER.to_owned(), tax.as_fen().to_string())),
-        Note::Days(_) => None,
+        Note::Days(_) | Note::CaptureBy(_) => None,
     }
 }

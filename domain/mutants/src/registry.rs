@@ -58,6 +58,8 @@ mutants! {
         TimeoutTreatedAsDecline "timeout-treated-as-decline",
         /// An external call that is abandoned is not reversed.
         UnknownNotReversed "unknown-not-reversed",
+        /// A credit that the OCS has not answered is sent again, as on the other rails.
+        OcsCreditRepeated "ocs-credit-repeated",
         /// A repeated or different award number awards the same bet again.
         BetAwardedTwice "bet-awarded-twice",
         /// A bet can be reversed after it was awarded.

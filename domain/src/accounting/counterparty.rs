@@ -67,13 +67,15 @@ pub enum Counterparty {
     Corporate(PayerId),
     /// The owner of this wallet, `owner:ID`, as the payee of a claim to its balance.
     Owner(AccountId),
+    /// The online charging system, which charges the phone bill instead of the ISMP.
+    Ocs,
 }
 
 /// The table key of a counterparty, which is also the id of the journal stream of its clearing entries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PartyKey(pub u64);
 
-const NAMES: [(&str, Counterparty); 10] = [
+const NAMES: [(&str, Counterparty); 11] = [
     ("bank", Counterparty::Bank),
     ("ismp", Counterparty::Ismp),
     ("recharge", Counterparty::Recharge),
@@ -84,6 +86,7 @@ const NAMES: [(&str, Counterparty); 10] = [
     ("sp:*", Counterparty::EverySp),
     ("agent:*", Counterparty::EveryAgent),
     ("own_funds", Counterparty::OwnFunds),
+    ("ocs", Counterparty::Ocs),
 ];
 
 impl Counterparty {
@@ -92,6 +95,7 @@ impl Counterparty {
     pub const fn of_rail(rail: RailName) -> Self {
         match rail {
             RailName::Communication => Self::Ismp,
+            RailName::Ocs => Self::Ocs,
             RailName::BankRealTime | RailName::BankPreFreeze => Self::Bank,
             RailName::NamedBankRealTime(bank) | RailName::NamedBankPreFreeze(bank) => Self::NamedBank(bank),
             RailName::Recharge => Self::Recharge,
@@ -144,6 +148,7 @@ impl Counterparty {
             Self::Sp(sp) => LedgerAccount::SpPayable(*sp),
             Self::Bank => LedgerAccount::RailClearing(RailName::BankRealTime),
             Self::Ismp => LedgerAccount::RailClearing(RailName::Communication),
+            Self::Ocs => LedgerAccount::RailClearing(RailName::Ocs),
             Self::Recharge => LedgerAccount::RailClearing(RailName::Recharge),
             Self::UppAccounts => LedgerAccount::RailClearing(RailName::Upp),
             Self::Upp => LedgerAccount::DueToUpp,
@@ -270,7 +275,7 @@ impl FromStr for Counterparty {
                 Ok(Self::agent(name))
             }
             _ => Err(IdError(
-                "a counterparty is sp:ID, province:CODE, agent:NAME, bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, billing, own_funds, sender:ID, owner:ID, corporate:ID, custody or custody:NAME",
+                "a counterparty is sp:ID, province:CODE, agent:NAME, bank, bank:NAME, wechat, alipay, ismp, ocs, recharge, upp, upp_accounts, billing, own_funds, sender:ID, owner:ID, corporate:ID, custody or custody:NAME",
             )),
         }
     }

@@ -37,6 +37,10 @@ pub(crate) fn with_note(state: &mut State, note: Note, run: impl FnOnce(&mut Sta
             state.entry.notes.days = days;
             (None, None)
         }
+        Note::CaptureBy(at) => {
+            state.entry.notes.capture_by = Some(at);
+            (None, None)
+        }
         Note::Product(..) | Note::Tax(..) => (None, None),
     };
     (state.entry.notes.product_details, state.entry.notes.tax) = notes;

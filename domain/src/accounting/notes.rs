@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounting::cdrs::ProductDetails;
 use crate::base::ids::{AwardId, PaymentId, UppNumber};
 use crate::base::money::Money;
-use crate::base::time::BusinessDay;
+use crate::base::time::{BusinessDay, LogTime};
 use crate::orders::ReversalReason;
 
 /// Accounting data attached to an inter-province message.
@@ -17,6 +17,8 @@ pub enum Note {
     Tax(AwardId, Money),
     /// The days of the responding province's clearing entries (accounting 2).
     Days(ClearingDays),
+    /// The last moment for the capture of the hold that the responding province has placed.
+    CaptureBy(LogTime),
 }
 
 /// The days under which the responding province wrote its clearing entries; `None` if it has no such entry.
@@ -35,6 +37,7 @@ pub(crate) struct CommandNotes {
     pub(crate) product_details: Option<(PaymentId, ProductDetails)>,
     pub(crate) tax: Option<(AwardId, Money)>,
     pub(crate) days: ClearingDays,
+    pub(crate) capture_by: Option<LogTime>,
     /// Reason for a reversal that has just started.
     pub(crate) reason: Option<(PaymentId, ReversalReason)>,
     /// The UPP's number for an order that is not stored yet.

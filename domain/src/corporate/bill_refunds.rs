@@ -5,7 +5,7 @@
 
 use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::base::billed_number::BilledNumber;
-use crate::base::ids::{Msisdn, RailName};
+use crate::base::ids::Msisdn;
 use crate::base::month::Month;
 use crate::corporate::coverages::FeeItem;
 use crate::corporate::{bill_decision, uncoverable};
@@ -24,7 +24,7 @@ pub(crate) fn count_to_wallet(state: &mut State, call: &Call, cdr: &Cdr) {
 }
 
 fn record(state: &mut State, call: &Call, cdr: &Cdr, netted_in: Option<Month>) {
-    let is_return = call.rail == RailName::Communication && matches!(cdr.kind, CdrKind::Reversal | CdrKind::Refund);
+    let is_return = call.rail.is_phone_bill() && matches!(cdr.kind, CdrKind::Reversal | CdrKind::Refund);
     if !is_return || !uncoverable::is_coverable(cdr) {
         return;
     }
@@ -59,7 +59,7 @@ fn record(state: &mut State, call: &Call, cdr: &Cdr, netted_in: Option<Month>) {
 /// Returns `true` for a refund or reversal to a phone bill that has failed or is in doubt, and awaits finance or
 /// its repetition. The result may correct a company's bill, and needs the order and the payment for that.
 pub(crate) fn is_unresolved(state: &State, call: &Call) -> bool {
-    call.rail == RailName::Communication
+    call.rail.is_phone_bill()
         && matches!(call.step, CallStep::Void | CallStep::Refund)
         && state.doubt_of(call.id).is_some_and(|row| {
             let mut resent = state.calls_about(Subject::AdjustmentRefund(row.id));

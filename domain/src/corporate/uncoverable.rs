@@ -6,7 +6,6 @@
 
 use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::base::ids::Msisdn;
-use crate::base::ids::RailName;
 use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::products::Application;
@@ -25,7 +24,7 @@ pub(super) fn is_coverable(cdr: &Cdr) -> bool {
 
 /// Counts the charge, reversal or refund that `call` has made and `cdr` describes.
 pub(crate) fn count(state: &mut State, call: &Call, cdr: &Cdr) {
-    if call.rail != RailName::Communication || is_coverable(cdr) {
+    if !call.rail.is_phone_bill() || is_coverable(cdr) {
         return;
     }
     // A capture names the number of its hold, but the bill may name the subscriber's new one.

@@ -19,6 +19,8 @@ pub enum Provider {
     Recharge,
     /// The UPP, as the holder of wallets.
     Upp,
+    /// The online charging system.
+    Ocs,
 }
 
 impl Provider {
@@ -31,6 +33,7 @@ impl Provider {
             RailName::NamedBankRealTime(bank) | RailName::NamedBankPreFreeze(bank) => Self::Bank(Some(bank)),
             RailName::Recharge => Self::Recharge,
             RailName::Upp => Self::Upp,
+            RailName::Ocs => Self::Ocs,
             RailName::Custody => return None,
         })
     }

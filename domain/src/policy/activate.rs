@@ -67,9 +67,10 @@ fn install(state: &mut State, mut new: Policies) -> Result<(), Refusal> {
         service => support::set_policy::set_service_policy,
         accounting => accounting::terms::set::set_policy,
     }
-    state.entry.digest.feed(&(&new.compliance, &new.nation, &new.quotas));
+    state.entry.digest.feed(&(&new.compliance, &new.nation, &new.rails, &new.quotas));
     let rows = Arc::make_mut(&mut state.policy_rows);
     rows.nation = new.nation;
+    rows.rails = new.rails;
     rows.quotas = new.quotas;
     state.compliance.policy = Arc::new(new.compliance);
     Ok(())

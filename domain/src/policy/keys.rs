@@ -14,6 +14,7 @@ use crate::base::time::LogTime;
 use crate::compliance::CompliancePolicy;
 use crate::fulfilment::bills::{BillLimits, BillPolicy};
 use crate::fulfilment::lottery::awards::AwardPolicy;
+use crate::rails::ocs::RailPolicy;
 use crate::sps::admission::{AdmissionPolicy, RiskGrade};
 use crate::staff::ApprovalPolicy;
 use crate::support::policy::{SecondLine, ServicePolicy};
@@ -42,6 +43,8 @@ pub struct Policies {
     pub compliance: CompliancePolicy,
     /// The publications of the national platform.
     pub nation: NationPolicy,
+    /// The table `rails`.
+    pub rails: RailPolicy,
     /// The table `quotas`.
     pub quotas: QuotaPolicy,
 }
@@ -94,12 +97,13 @@ pub fn is_accounting_key(key: &str) -> bool {
     key.starts_with("accounting.")
 }
 
-/// Returns `true` if the national platform may publish a key. Each province keeps its accounting policy, and the keys
+/// Returns `true` if the national platform may publish a key. Each province keeps its accounting policy, its rails, and the keys
 /// that protect it from a compromised platform: quotas, checkers, the second line, password guessing and recovery, bills
 /// without a password, and the retention periods, because a deletion cannot be undone.
 #[must_use]
 pub fn is_publishable_key(key: &str) -> bool {
-    const PROVINCIAL: [&str; 10] = [
+    const PROVINCIAL: [&str; 11] = [
+        "rails.",
         "quotas.",
         "nation.",
         "bills.without_password.",
@@ -170,6 +174,8 @@ impl Policies {
         self.compliance.add_slots(Declaration::default(), &mut slots);
         self.quotas.add_slots(table("quotas", "The most that one owner can store or move."), &mut slots);
         self.nation.add_slots(table("nation", "The publications of the national platform."), &mut slots);
+        self.rails
+            .add_slots(table("rails", "The choice of payment rails. It is never published to provinces."), &mut slots);
         let comment = "Accounting. A change needs the permission agreement.set, and is never published to provinces.";
         self.accounting.add_slots(table("accounting", comment), &mut slots);
         slots

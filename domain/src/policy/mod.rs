@@ -14,6 +14,7 @@ pub use self::keys::{KeyProblem, NationPolicy, Policies, PolicyKey, is_accountin
 pub use crate::base::policy_value::{PolicySetting, PolicyValue};
 use crate::base::quota::QuotaPolicy;
 use crate::base::time::LogTime;
+use crate::rails::ocs::RailPolicy;
 
 /// Maximum number of scheduled changes that a province, or the national platform, has made itself.
 pub const SCHEDULED_MAX: usize = 8;
@@ -111,6 +112,8 @@ pub struct PolicyRows {
     pub publications: Vec<PolicyPublication>,
     /// This province's terms for publications.
     pub nation: NationPolicy,
+    /// The choice of payment rails.
+    pub rails: RailPolicy,
     /// The limits of the quotas.
     pub quotas: QuotaPolicy,
 }

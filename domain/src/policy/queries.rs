@@ -19,6 +19,7 @@ impl State {
             accounting: self.accounting_policy().clone(),
             compliance: self.compliance_policy().clone(),
             quotas: self.policy_rows.quotas.clone(),
+            rails: self.policy_rows.rails.clone(),
             nation: self.policy_rows.nation.clone(),
         }
     }

@@ -65,6 +65,12 @@ impl CallStep {
         matches!(self, Self::Debit | Self::Capture)
     }
 
+    /// Returns `true` if the step credits the subscriber.
+    #[must_use]
+    pub const fn is_credit(self) -> bool {
+        matches!(self, Self::Void | Self::Refund | Self::Credit)
+    }
+
     /// Returns `true` if the step cancels an authorization, including one that has not reached the provider yet.
     #[must_use]
     pub const fn cancels_authorization(self) -> bool {
@@ -260,6 +266,12 @@ impl Call {
         self.step.is_authorization() && !self.subject.is_corporate()
     }
 
+    /// Returns `true` for a credit that its provider might execute again, so that it must never be repeated.
+    #[must_use]
+    pub const fn is_sent_once(&self) -> bool {
+        self.step.is_credit() && !self.rail.profile().detects_repeats
+    }
+
     /// Returns the subscriber's number, or `None` if the field `msisdn` is a placeholder.
     #[must_use]
     pub fn subscriber(&self) -> Option<Msisdn> {
@@ -322,6 +334,28 @@ pub enum CallResult {
         reference: String,
         /// The provider's settlement date.
         on: BusinessDay,
+    },
+    /// The OCS has granted a hold.
+    Granted {
+        /// The host that has the session.
+        reference: String,
+        /// Time for which the hold is valid, in ms; `None` if it is unlimited.
+        valid_ms: Option<u64>,
+    },
+    /// The OCS has granted something other than the requested hold. The call is declined and its session released.
+    GrantRejected {
+        /// The host that has the session.
+        reference: String,
+        /// The reason to give to the buyer.
+        refusal: Refusal,
+    },
+    /// The provider has permanently refused a repeated call, possibly because it has executed an earlier attempt.
+    Inconclusive,
+    /// Like [`Self::NotSent`], for a call that is [sent once](Call::is_sent_once).
+    Deferred {
+        /// The value of [`Call::sent`] in this attempt. A duplicate of the report must not apply to the next attempt,
+        /// which may have been sent.
+        attempt: u16,
     },
 }
 

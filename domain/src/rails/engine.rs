@@ -4,6 +4,7 @@
 //! ```text
 //!  authorization (hold, debit)   no response ─▶ query, as often as the rail's profile allows ─▶ reverse
 //!  all other steps               no response ─▶ resend with the same keys ─▶ … ─▶ abandoned
+//!  a credit to the OCS           no response ─▶ abandoned;  certainly not sent ─▶ ready again
 //! ```
 //!
 //! The effect worker makes no decisions: it sends the calls that [`begin_calls`] has marked as sent and reports the
@@ -23,10 +24,13 @@ use crate::controls::{MovementKind, Permit};
 use crate::partners::admission;
 use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
 use crate::rails::subjects::{self, CallOutcome};
-use crate::rails::{self, QueryMode, abandon};
+use crate::rails::{self, QueryMode, abandon, ocs};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
+
+/// Time for which a credit without a response may still be on its way to the provider, in ms.
+const IN_TRANSIT_MS: u64 = 3_600_000;
 
 /// Command to mark calls as sent or queried, just before transmission. Runs in the home province.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -51,6 +55,8 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             continue;
         }
         match call.phase {
+            Phase::Ready if may_have_been_sent_by_lost_group(state, call) => assume_sent(state, id),
+            Phase::Ready if state.awaits_capture_outcome(call) => postpone(state, id),
             Phase::Ready
                 if matches!(call.step, CallStep::Void | CallStep::Refund)
                     && (chargebacks::would_pay_twice(state, call, call.amount)
@@ -73,6 +79,30 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
         }
     }
     Outcome::Done
+}
+
+/// Returns `true` for a call from before a restore whose provider would not recognize it as a repeat.
+fn may_have_been_sent_by_lost_group(state: &State, call: &Call) -> bool {
+    !call.rail.profile().detects_repeats && !call.step.is_authorization() && state.precedes_restore(call.keys.at)
+}
+
+/// Treats a call as sent without a response at some time since it was created.
+fn assume_sent(state: &mut State, id: CallId) {
+    rails::calls::change_call(state, id, |state, call| {
+        call.deadline = state.now.plus_ms(call.rail.profile().give_up_ms);
+        send(state, call);
+        call.first_sent_at = call.keys.at;
+    });
+    handle_no_response(state, id);
+}
+
+/// Examines a ready call again later. The wait does not count towards its deadline.
+fn postpone(state: &mut State, id: CallId) {
+    rails::calls::change_call(state, id, |state, call| {
+        let profile = call.rail.profile();
+        call.deadline = state.now.plus_ms(profile.give_up_ms);
+        rails::calls::wait_until(state, call, state.now.plus_ms(profile.backoff_ms.1));
+    });
 }
 
 /// Declines a void or refund without transmission, and uses its money to cover the chargeback that preceded it.
@@ -160,12 +190,13 @@ fn has_lost_number(state: &State, call: &Call) -> bool {
 
 /// Returns `true` if the provider finds the account by the call's number, and not by a card or an earlier call.
 const fn is_addressed_by_number(call: &Call) -> bool {
-    matches!(call.rail, RailName::Communication | RailName::Upp)
+    (call.rail.is_phone_bill() || matches!(call.rail, RailName::Upp))
         && !matches!(call.step, CallStep::Capture | CallStep::Release | CallStep::Undo)
 }
 
 fn send(state: &mut State, call: &mut Call) {
-    if call.sent == 0 {
+    // The earlier attempts of a call that is sent once were deferred.
+    if call.sent == 0 || call.is_sent_once() {
         call.first_sent_at = state.now;
     }
     call.sent = call.sent.saturating_add(1);
@@ -213,8 +244,16 @@ pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult
             Phase::Sent | Phase::Unknown | Phase::Querying,
             CallResult::Approved { reference }
             | CallResult::CardValue { reference, .. }
+            | CallResult::Granted { reference, .. }
             | CallResult::Settled { reference, .. },
         ) => {
+            if let (CallResult::Granted { valid_ms: Some(valid_ms), .. }, Subject::Payment(payment), CallStep::Hold) =
+                (response, call.subject, call.step)
+            {
+                let capture_by = Some(ocs::capture_by(call, *valid_ms));
+                state.rails.payments.get_mut(&payment).expect("the subject is retained").capture_by = capture_by;
+            }
+            let call = state.call(id).expect("the caller has found it");
             if let (CallResult::CardValue { amount, .. }, Subject::Recharge(_), CallStep::Hold) =
                 (response, call.subject, call.step)
             {
@@ -230,6 +269,13 @@ pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult
             subjects::on_call_final(state, id, CallOutcome::Failed);
             rails::calls::next_call(state, id);
         }
+        (Phase::Sent, CallResult::GrantRejected { reference, refusal }) if is_authorization => {
+            rails::calls::finish_call(state, id, Phase::Declined(*refusal), reference);
+            abandon::add_undo(state, id);
+            subjects::on_call_final(state, id, CallOutcome::Failed);
+        }
+        (Phase::Sent, CallResult::Inconclusive) if !is_authorization => abandon_now(state, id),
+        (Phase::Sent, CallResult::Deferred { attempt }) if call.is_sent_once() && *attempt == sent => defer(state, id),
         // Conclusive only for the first attempt; on a retry, an earlier attempt may have arrived.
         (Phase::Sent, CallResult::NotSent) if is_authorization && sent == 1 => fail_unsent(state, id),
 
@@ -244,15 +290,56 @@ pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult
             Phase::Superseded,
             CallResult::Approved { reference }
             | CallResult::CardValue { reference, .. }
+            | CallResult::Granted { reference, .. }
+            | CallResult::GrantRejected { reference, .. }
             | CallResult::Settled { reference, .. },
-        ) => rails::calls::change_call(state, id, |state, call| {
-            call.late_approval.get_or_insert(state.now);
-            reference.clone_into(&mut call.reference);
-        }),
+        ) => record_late_approval(state, id, reference),
         // A declined call needs no reversal; drop the reversal if it is still unsent.
         (Phase::Superseded, CallResult::Declined(_)) => drop_undo_of(state, id),
         _ => {}
     }
+}
+
+/// Records the approval of a call that is already being reversed.
+fn record_late_approval(state: &mut State, id: CallId, reference: &str) {
+    let call = state.call(id).expect("the caller has found it");
+    // The OCS does not remember a release that has overtaken its hold.
+    let needs_release =
+        !call.rail.profile().detects_repeats && call.late_approval.is_none() && state.link(call.account).is_some();
+    rails::calls::change_call(state, id, |state, call| {
+        call.late_approval.get_or_insert(state.now);
+        reference.clone_into(&mut call.reference);
+    });
+    if needs_release {
+        // An unsent release would lack the host that has the session.
+        drop_undo_of(state, id);
+        abandon::add_undo(state, id);
+    }
+}
+
+/// Schedules another first attempt of a credit that has not been sent, or fails it at its deadline.
+fn defer(state: &mut State, id: CallId) {
+    let call = state.call(id).expect("the caller has found it");
+    let at = state.now.plus_ms(call.rail.profile().retry_after_ms(call.sent));
+    if at > call.deadline {
+        return fail_unsent(state, id);
+    }
+    rails::calls::change_call(state, id, |state, call| {
+        call.phase = Phase::Ready;
+        rails::calls::wait_until(state, call, at);
+    });
+}
+
+/// Leaves a call to reconciliation before its deadline, which then becomes the last moment at which it can take effect.
+fn abandon_now(state: &mut State, id: CallId) {
+    rails::calls::change_call(state, id, |state, call| call.deadline = state.now.plus_ms(IN_TRANSIT_MS));
+    abandon_call(state, id);
+}
+
+fn abandon_call(state: &mut State, id: CallId) {
+    rails::calls::finish_call(state, id, Phase::Abandoned, "");
+    subjects::on_call_final(state, id, CallOutcome::Failed);
+    rails::calls::next_call(state, id);
 }
 
 /// Handles a missing response: schedules a query or a retry, reverses the call, or leaves it to reconciliation.
@@ -273,12 +360,12 @@ fn handle_no_response(state: &mut State, id: CallId) {
         }
         return;
     }
+    if call.is_sent_once() && !is_planted(Mutant::OcsCreditRepeated) {
+        return abandon_now(state, id);
+    }
     let at = state.now.plus_ms(profile.retry_after_ms(call.sent));
     if at > call.deadline {
-        rails::calls::finish_call(state, id, Phase::Abandoned, "");
-        subjects::on_call_final(state, id, CallOutcome::Failed);
-        rails::calls::next_call(state, id);
-        return;
+        return abandon_call(state, id);
     }
     rails::calls::change_call(state, id, |state, call| {
         call.phase = Phase::Unknown;

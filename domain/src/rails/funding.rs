@@ -34,6 +34,18 @@ pub struct Card {
     pub bank_name: Option<BankName>,
 }
 
+impl Card {
+    /// Returns the rail of the card's calls.
+    #[must_use]
+    pub fn rail(&self) -> RailName {
+        if self.pre_freeze {
+            self.bank_name.map_or(RailName::BankPreFreeze, RailName::NamedBankPreFreeze)
+        } else {
+            self.bank_name.map_or(RailName::BankRealTime, RailName::NamedBankRealTime)
+        }
+    }
+}
+
 impl std::fmt::Debug for Card {
     /// Omits the token, because debug output may be logged.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -67,19 +79,6 @@ impl FundingSource {
             Self::Upp => crate::AccountKind::StoredValue,
         }
     }
-
-    /// Returns the rail for this source.
-    #[must_use]
-    pub fn rail(&self) -> RailName {
-        match self {
-            Self::PhoneBill(_) => RailName::Communication,
-            Self::Card(card) if card.pre_freeze => {
-                card.bank_name.map_or(RailName::BankPreFreeze, RailName::NamedBankPreFreeze)
-            }
-            Self::Card(card) => card.bank_name.map_or(RailName::BankRealTime, RailName::NamedBankRealTime),
-            Self::Upp => RailName::Upp,
-        }
-    }
 }
 
 /// Link of an account to its funding source.
@@ -106,6 +105,8 @@ pub struct RailPayment {
     pub title: String,
     /// The payment's calls, oldest first.
     pub calls: Vec<CallId>,
+    /// The last moment for the capture, in log time, if the provider has limited the validity of the hold.
+    pub capture_by: Option<LogTime>,
 }
 
 /// Life cycle of a card binding.

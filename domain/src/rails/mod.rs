@@ -15,6 +15,8 @@
 //! three rails use an external provider: each operation creates a [`call`] row, which one engine drives to a final
 //! phase (`engine.rs`). A [`RailProfile`] lists the provider's capabilities, and missing ones are emulated.
 //!
+//! The phone bill is charged by the ISMP or by the OCS ([`ocs`]), as the policy chooses.
+//!
 //! A stored-value account can also be kept by the UPP (统一支付平台), whose rail supports all six operations and
 //! partial capture. `upp_wallet/` moves its top-ups and transfers.
 //!
@@ -33,6 +35,7 @@ pub(crate) mod card_change;
 pub(crate) mod corporate_calls;
 pub(crate) mod engine;
 pub mod funding;
+pub mod ocs;
 pub(crate) mod payment_calls;
 pub(crate) mod payment_outcomes;
 pub(crate) mod payments;
@@ -99,6 +102,9 @@ pub struct RailProfile {
     pub partial_capture: bool,
     /// Supports voiding a capture. If not, the amount is refunded.
     pub voids: bool,
+    /// Executes a repeated call at most once. If not, a credit is sent only once, and a repeated capture may be
+    /// refused because it was executed.
+    pub detects_repeats: bool,
     /// How the result of an unanswered call is determined.
     pub query_mode: QueryMode,
     /// Timeout for one response, in ms.
@@ -120,6 +126,7 @@ const DEFAULT_PROFILE: RailProfile = RailProfile {
     holds: true,
     partial_capture: true,
     voids: true,
+    detects_repeats: true,
     query_mode: QueryMode::Never,
     response_timeout_ms: 20_000,
     first_query_ms: 90_000,
@@ -147,6 +154,14 @@ impl RailName {
                 response_timeout_ms: 3_000,
                 first_query_ms: 5_000,
                 backoff_ms: (5_000, 10 * 60_000),
+                ..DEFAULT_PROFILE
+            },
+            // The timeout is the timer Tx of RFC 8506.
+            Self::Ocs => RailProfile {
+                voids: false,
+                detects_repeats: false,
+                response_timeout_ms: 10_000,
+                backoff_ms: (2_000, 10 * 60_000),
                 ..DEFAULT_PROFILE
             },
             // The recharge platform is internal too. A card is redeemed in full and irreversibly.

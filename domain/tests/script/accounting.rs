@@ -118,6 +118,10 @@ pub(super) fn origin(step: &ScriptStep<'_>, command: &Command) -> Result<mpss_do
         let note = Some(Box::new(Note::Product(pay.payment, details)));
         return Ok(mpss_domain::Origin::Province { note, evidence: None });
     }
+    if let Some(after) = step.get("capture_by") {
+        let note = Some(Box::new(Note::CaptureBy(super::START.plus_ms(super::step::duration_ms(after)?))));
+        return Ok(mpss_domain::Origin::Province { note, evidence: None });
+    }
     let days = ClearingDays {
         purchase: step.get("purchase_named").map(day).transpose()?,
         event: step.get("named").map(day).transpose()?,

@@ -12,6 +12,7 @@
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
+use mpss_domain::RailName;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::ClearingEntry;
 use mpss_domain::accounting::reconciliation::matching::Matcher;
@@ -19,6 +20,7 @@ use mpss_domain::accounting::reconciliation::their_line::TheirLine;
 use mpss_domain::accounting::reconciliation::{FileScope, ImportedFile, Run};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::command::{ImportFile, RecordMatch};
+use mpss_domain::rails::ocs;
 use mpss_domain::{BusinessDay, Command, CommandEnvelope, DifferenceId, Money, RunId};
 
 use super::Runner;
@@ -200,8 +202,12 @@ impl Runner {
                     .calls_about(self.subject(name)?)
                     .find(|call| call.step.name() == step)
                     .ok_or("it has no such call")?;
-                // A bank identifies a call by field 37.
-                let (our_id, amount_fen) = (format!("{:012}", call.keys.serial), call.amount.as_fen().unsigned_abs());
+                // The OCS identifies a call by its Session-Id, and a bank by field 37.
+                let our_id = match call.rail {
+                    RailName::Ocs => format!("mpss44.example;0;{};{}", call.keys.serial, ocs::session_call(call)),
+                    _ => format!("{:012}", call.keys.serial),
+                };
+                let amount_fen = call.amount.as_fen().unsigned_abs();
                 file.lines.push(Line {
                     our_id,
                     amount_fen,

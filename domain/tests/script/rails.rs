@@ -7,6 +7,7 @@
 //! send                                  sends all due calls
 //! respond o1 hold approved               the response to a call of order or payment o1
 //!                                       (approved, declined=CODE, worth=AMOUNT, not-sent, no-response, not-found)
+//!                                       (of the OCS: granted [valid=60s | declined=CODE], deferred attempt=1, inconclusive)
 //! change-card b1 card=5678              the bank replaces a bound card
 //! see-call o1 hold phase=sent sent=1 queries=0 next=3s late=no because=CODE
 //! ```
@@ -88,6 +89,18 @@ impl Runner {
                     ("approved", None) => {
                         CallResult::Approved { reference: step.get("reference").unwrap_or("").to_owned() }
                     }
+                    ("granted", None) => CallResult::Granted {
+                        reference: step.get("reference").unwrap_or("").to_owned(),
+                        valid_ms: step.get("valid").map(duration_ms).transpose()?,
+                    },
+                    ("granted", Some(code)) => CallResult::GrantRejected {
+                        reference: step.get("reference").unwrap_or("").to_owned(),
+                        refusal: refusal(code)?,
+                    },
+                    ("deferred", None) => CallResult::Deferred {
+                        attempt: step.need("attempt")?.parse().map_err(|_| "attempt is a number")?,
+                    },
+                    ("inconclusive", None) => CallResult::Inconclusive,
                     ("not-sent", None) => CallResult::NotSent,
                     ("no-response", None) => CallResult::NoResponse,
                     ("not-found", None) => CallResult::NotFound,

@@ -14,6 +14,7 @@ use serde::Serialize;
 
 use crate::accounting::balancing::{DoubtOutcome, Side};
 use crate::accounting::clearing::{ClearingEntry, ClearingKind};
+use crate::accounting::counterparty::Counterparty;
 use crate::accounting::fees::channel::ChannelFees;
 use crate::accounting::reconciliation::entry_set::EntrySet;
 use crate::accounting::reconciliation::file_fees::{FIXED_FEE_MAX, FeeSum, WrongFees, effect_of_excess};
@@ -29,6 +30,7 @@ use crate::base::encoding::encode_onto;
 use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::cold::ColdRef;
+use crate::rails::ocs;
 use crate::state::State;
 
 /// Number of differing lines that is always allowed, regardless of the file's size.
@@ -188,6 +190,12 @@ impl<'a> Matcher<'a> {
             self.ours.build_index();
         }
         self.theirs += 1;
+        let is_ocs = self.run.counterparty == Counterparty::Ocs;
+        let line = &TheirLine { our_id: if is_ocs { ocs::last_field(line.our_id) } else { line.our_id }, ..*line };
+        // An OCS also lists the sessions that were released or have expired.
+        if is_ocs && line.unreadable.is_none() && line.amount_fen == 0 && line.fee_fen == 0 {
+            return self.findings.count(Class::Matched, Money::ZERO);
+        }
         let Some(kind) = line.readable_kind() else {
             let side = line.side();
             if !self.reserve(Moneyless::Unreadable) {

@@ -47,7 +47,7 @@ pub(crate) fn top_up_by_bank(state: &mut State, command: &TopUpByBank) -> Result
     account.check_active()?;
     let bank = state.select_account(msisdn, AccountSelector::Kind(AccountKind::Bank));
     let bank = bank.filter(|row| row.status != AccountStatus::Closed).ok_or(Refusal::NoBankAccount)?;
-    let rail = state.link(bank.id).ok_or(Refusal::AccountKindUnsupported)?.source.rail();
+    let rail = state.rail_of(bank.id).ok_or(Refusal::AccountKindUnsupported)?;
     let permit = MovementRequest {
         kind: MovementKind::CardTopUp,
         payer: Party::Account(&bank),

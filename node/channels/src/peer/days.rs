@@ -38,7 +38,9 @@ impl Subject {
             Self::Credit(event) => (None, event),
         };
         let days = state.clearing_days(payment, Some(event));
+        let capture_by = if let Self::Payment(payment) = self { state.capture_by(payment) } else { None };
         NamedDays {
+            capture_by_ms: capture_by.map(|at| at.0),
             clearing_day: days.event.map(|day| day.to_string()),
             purchase_day: days.purchase.map(|day| day.to_string()),
         }
