@@ -31,6 +31,7 @@ pub mod isag;
 pub mod ismp;
 pub mod keys;
 mod nodes;
+pub mod ocs;
 pub mod recharge;
 pub mod recorder;
 mod signed;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use mpss_client::compliance::policy::{PolicyFileRequest, apply_policy_file};
 use mpss_domain::products::Application;
 use mpss_domain::{ProvinceId, State};
 use mpss_harness::launcher::credentials;
@@ -20,7 +21,7 @@ use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
 use crate::workload::{
     ApiSession, Attackers, CLIENT_HOST, ComplianceWorkload, CorporateWorkload, FinanceWorkload, Fixtures, Flow,
     FlowWeights, MonthWorkload, ServiceWorkload, SimProduct, WorkloadOptions, accept_losses, create_product,
-    create_subscribers, first_batch, install_machine, load_cards, run_subscriber,
+    create_subscribers, first_batch, install_machine, load_cards, post_expecting_success, run_subscriber,
 };
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
@@ -94,6 +95,7 @@ async fn execute(plan: &RunPlan) -> Record {
         provinces: plan.scenario.provinces(),
         replicas: plan.scenario.topology.replicas,
         upp_accounts: plan.scenario.upp_accounts().collect(),
+        ocs: plan.scenario.topology.ocs.iter().filter_map(|code| code.parse().ok()).collect(),
         upgraded,
         hot_ms: plan.scenario.topology.hot_ms,
         has_phones: !plan.scenario.steps.is_empty() || plan.scenario.corporate.is_some(),
@@ -504,6 +506,10 @@ async fn set_up_province(
     application: Application,
 ) -> Result<Fixtures, String> {
     set_up_access(session.country(), province).await?;
+    if session.country().plan().ocs.contains(&province) {
+        let file = PolicyFileRequest { file: "rails.phone_bill = \"ocs\"".to_owned(), active_from: None };
+        post_expecting_success(session, province, "ocs", &apply_policy_file(&file)).await?;
+    }
     let mut fixtures = Fixtures::default();
     let basic: &[(&str, &'static str)] = if province.is_national() {
         &[("accepts-national", "national"), ("slow-national", "national"), ("refuses-national", "national")]

@@ -21,6 +21,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "upp-order-paid-twice"
         | "late-upp-payment-revives"
         | "upp-not-notified" => "rails",
+        "ocs-credit-repeated" => "ocs",
         "stock-outside-apply"
         | "revealed-card-restocked"
         | "ticket-checked-twice"

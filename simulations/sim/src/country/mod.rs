@@ -8,7 +8,7 @@ use mpss_api::Listener;
 use mpss_cluster::scrub::DataKind;
 use mpss_config::Settings;
 use mpss_core::context::Context;
-use mpss_core::external::ExternalSystems;
+use mpss_core::external::{ExternalSystems, Rails};
 use mpss_domain::{NumberPlan, ProvinceId, State, StateVersion};
 use mpss_routing::HttpPeers;
 use mpss_runtime::memory::{Crash, Device};
@@ -18,6 +18,7 @@ use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use crate::access;
+use crate::external::ocs::OcsConnection;
 use crate::external::{Recorder, SimRails, SimSmsc, SimSps};
 use crate::oracle::{Monitor, Observation, Oracles, PropertyFactory, ReplicaTraffic};
 use crate::tally::Tally;
@@ -45,6 +46,8 @@ pub struct CountryPlan {
     pub upgraded: BTreeSet<ProvinceId>,
     /// Provinces whose virtual accounts the UPP holds.
     pub upp_accounts: BTreeSet<ProvinceId>,
+    /// The provinces whose phone bills the OCS charges.
+    pub ocs: BTreeSet<ProvinceId>,
     /// Time after which completed rows are evicted, in ms; 0 disables eviction.
     pub hot_ms: u64,
     /// Whether the nodes accept voice calls and inbound SMS, which only steps and members of companies send.
@@ -443,6 +446,8 @@ impl Country {
             let link = self.network().link(name);
             let recorder = self.recorder(name);
             let uses_smpp = machine.province.code() != HTTP_SMS_PROVINCE;
+            let has_ocs = self.plan().ocs.contains(&machine.province);
+            let ocs = has_ocs.then(|| OcsConnection::rail(self.rails(), name, self.tally(), &spawner, clock.clone()));
             let external = ExternalSystems {
                 certificates: None,
                 partner_tls: Default::default(),
@@ -451,7 +456,7 @@ impl Country {
                 sms: Some(recorder.wrap(self.smsc().clone())),
                 smsc: uses_smpp.then(|| self.smsc().smpp(machine.province, recorder.clone())),
                 sps: self.sps().gateway(name),
-                rails: self.rails().for_process(machine.province, &spawner, &recorder),
+                rails: Rails { ocs, ..self.rails().for_process(machine.province, &spawner, &recorder) },
                 observer: Some(self.oracles().observer(name, machine.province)),
             };
             let (stop, stopped) = oneshot::channel();

@@ -19,6 +19,7 @@ use mpss_partners::bank::{BankHost, CardState, Custody};
 use mpss_partners::books::{Books, LedgerEntry};
 use mpss_partners::identity::IdentitySimulator;
 use mpss_partners::ismp::{IsmpBook, Line};
+use mpss_partners::ocs::OcsBook;
 use mpss_partners::recharge::{Card, RechargeBook};
 use mpss_runtime::{BoxFuture, Clock, Random, Spawner};
 use mpss_secrets::card_cipher::CardCipher;
@@ -41,8 +42,8 @@ pub(crate) const ISMP_KEY: [u8; 32] = [0x69; 32];
 pub(crate) const VAULT_KEY: [u8; 32] = [0xc3; 32];
 
 /// The systems that keep books and pay their proceeds into custody.
-const PAYERS: [Counterparty; 4] =
-    [Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge, Counterparty::UppAccounts];
+const PAYERS: [Counterparty; 5] =
+    [Counterparty::Bank, Counterparty::Ismp, Counterparty::Ocs, Counterparty::Recharge, Counterparty::UppAccounts];
 
 /// Returns the bank's token for the `nth` card of a subscriber.
 #[must_use]
@@ -69,6 +70,7 @@ pub struct SimRails {
     /// The path to each system, indexed by [`Peer`].
     links: [Link; 4],
     ismp: Mutex<IsmpBook>,
+    ocs: Mutex<OcsBook>,
     bank: Mutex<BankHost>,
     custody: Mutex<Custody>,
     recharge: Mutex<RechargeBook>,
@@ -97,6 +99,7 @@ impl SimRails {
             trace,
             links,
             ismp,
+            ocs: Mutex::default(),
             bank,
             custody,
             recharge,
@@ -196,6 +199,7 @@ impl SimRails {
         Some(match party {
             Counterparty::Bank => work(self.bank.lock().books()),
             Counterparty::Ismp => work(&mut self.ismp.lock().books),
+            Counterparty::Ocs => work(&mut self.ocs.lock().books),
             Counterparty::Recharge => work(&mut self.recharge.lock().books),
             Counterparty::UppAccounts => work(&mut self.upp.accounts.lock().books),
             _ => return None,
@@ -207,6 +211,11 @@ impl SimRails {
         if let Ok(msisdn) = msisdn.parse() {
             self.ismp.lock().set_location(msisdn, province);
         }
+    }
+
+    /// Calls `work` with the OCS.
+    pub fn with_ocs<R>(&self, work: impl FnOnce(&mut OcsBook) -> R) -> R {
+        work(&mut self.ocs.lock())
     }
 
     /// Reads the ISMP's ledger.
@@ -259,6 +268,7 @@ impl SimRails {
             upp_inbound_key: Some(UPP_KEY.into()),
             upp_webhooks: Some(recorder.wrap(self.clone())),
             bank_inbound_key: Some(BANK_KEY.into()),
+            ocs: None,
             bank_webhooks: None,
             named_banks: Arc::default(),
             identity: Some(Arc::new(self.identity.clone())),
@@ -346,22 +356,37 @@ fn may_refuse(request: &Message) -> bool {
 }
 
 /// Responses that are duplicates or arrived after their request timed out.
-#[derive(Default)]
-struct LateResponses {
-    responses: Mutex<VecDeque<Message>>,
+pub(super) struct LateResponses<T> {
+    responses: Mutex<VecDeque<T>>,
     arrived: Notify,
 }
 
-impl LateResponses {
-    fn add(&self, response: Message) {
+impl<T> Default for LateResponses<T> {
+    fn default() -> Self {
+        Self { responses: Mutex::default(), arrived: Notify::new() }
+    }
+}
+
+impl<T> LateResponses<T> {
+    pub(super) fn add(&self, response: T) {
         self.responses.lock().push_back(response);
         self.arrived.notify_one();
+    }
+
+    pub(super) async fn next(&self) -> T {
+        loop {
+            let arrived = self.arrived.notified();
+            if let Some(response) = self.responses.lock().pop_front() {
+                return response;
+            }
+            arrived.await;
+        }
     }
 }
 
 struct BankConnection {
     rails: Arc<SimRails>,
-    late: Arc<LateResponses>,
+    late: Arc<LateResponses<Message>>,
     /// Spawner of the requesting process, so that late responses are lost if it crashes.
     spawner: SimSpawner,
 }
@@ -400,16 +425,6 @@ impl BankConnection {
             }
         }
     }
-
-    async fn next_late(&self) -> Message {
-        loop {
-            let arrived = self.late.arrived.notified();
-            if let Some(response) = self.late.responses.lock().pop_front() {
-                return response;
-            }
-            arrived.await;
-        }
-    }
 }
 
 impl BankLink for BankConnection {
@@ -418,7 +433,7 @@ impl BankLink for BankConnection {
     }
 
     fn late(&self) -> BoxFuture<'_, Message> {
-        Box::pin(self.next_late())
+        Box::pin(self.late.next())
     }
 }
 

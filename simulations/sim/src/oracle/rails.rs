@@ -171,9 +171,11 @@ impl Property for Rails {
         for (external_account, (expected, doubt)) in expected {
             let found = match external_account {
                 ExternalAccount::PhoneBill(msisdn) => country.rails().read_ismp(|book| {
+                    let at_ocs = country.rails().with_ocs(|ocs| ocs.account(msisdn));
                     let line = book.line(msisdn);
                     let gone = Line::default().credit_fen - line.credit_fen - line.reserved_fen;
-                    Some((Money::fen(gone), Money::fen(line.reserved_fen)))
+                    let held = Money::fen(line.reserved_fen) + at_ocs.reserved - at_ocs.overtaken;
+                    Some((Money::fen(gone) + at_ocs.charged, held))
                 }),
                 ExternalAccount::Card(msisdn) => Some(country.rails().debited_from_card(msisdn)),
                 ExternalAccount::Upp(msisdn) => country.rails().upp().debited_from(msisdn),
@@ -186,6 +188,10 @@ impl Property for Rails {
                 violations.push(format!("{external_account:?}: {expected:?} was paid, but the provider has {found:?}"));
             }
         }
+        country.rails().with_ocs(|ocs| {
+            violations
+                .extend(ocs.repeated_credits().map(|session| format!("the OCS has repeated the credit {session}")));
+        });
         let most = country.rails().read_ismp(mpss_partners::ismp::IsmpBook::max_queries);
         if most > QUERIES_MAX {
             violations.push(format!("the ISMP was queried {most} times about one call"));

@@ -96,6 +96,9 @@ pub struct Topology {
     /// Codes of the provinces whose virtual accounts the UPP keeps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub upp_accounts: Vec<String>,
+    /// Codes of the provinces whose phone bills the OCS charges. Its link has the faults of the ISMP's.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ocs: Vec<String>,
     /// Time after which completed rows are evicted from memory, in virtual ms. 0 disables eviction, and a
     /// crash then loses the index of the replica's journal.
     pub hot_ms: u64,
@@ -107,6 +110,7 @@ impl Default for Topology {
             provinces: ["11", "44", "51"].map(str::to_owned).to_vec(),
             replicas: 3,
             upp_accounts: Vec::new(),
+            ocs: Vec::new(),
             hot_ms: 3_000,
         }
     }
@@ -387,6 +391,7 @@ impl Scenario {
         [bill, card, award, recharge, upp, codes, bank_top_up] == [0; 7]
             && self.workload.attacks.is_at_most_basic()
             && self.topology.upp_accounts.is_empty()
+            && self.topology.ocs.is_empty()
             && self.midnights_ms().is_empty()
             && !self.has_own_days()
             && (self.steps.is_empty() || self.script().is_ok_and(|script| script.uses_only_wallets()))
@@ -421,12 +426,16 @@ impl Scenario {
         if seen.is_empty() || seen.len() > PROVINCES_MAX {
             return Err(invalid("topology.provinces", format!("1 to {PROVINCES_MAX} provinces")));
         }
-        for (index, code) in self.topology.upp_accounts.iter().enumerate() {
-            let key = format!("topology.upp_accounts[{index}]");
-            let province = parse_province(&key, code)?;
-            if province.is_national() {
-                return Err(invalid(key, "the national platform has no subscribers"));
+        for (name, codes) in [("upp_accounts", &self.topology.upp_accounts), ("ocs", &self.topology.ocs)] {
+            for (index, code) in codes.iter().enumerate() {
+                let key = format!("topology.{name}[{index}]");
+                if parse_province(&key, code)?.is_national() {
+                    return Err(invalid(key, "the national platform has no subscribers"));
+                }
             }
+        }
+        if !self.topology.ocs.is_empty() && (self.has_own_days() || !self.steps.is_empty()) {
+            return Err(invalid("topology.ocs", "needs the random workload; remove the steps or the business days"));
         }
         if !matches!(self.topology.hot_ms, 0 | 1_000..=86_400_000) {
             return Err(invalid("topology.hot_ms", "1000 to 86400000, or 0 for no eviction"));

@@ -25,6 +25,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("five-replicas", include_str!("../../../scenarios/five-replicas.toml")),
     ("national-platform-down", include_str!("../../../scenarios/national-platform-down.toml")),
     ("rails", include_str!("../../../scenarios/rails.toml")),
+    ("ocs", include_str!("../../../scenarios/ocs.toml")),
     ("all-parties", include_str!("../../../scenarios/all-parties.toml")),
     ("accounting", include_str!("../../../scenarios/accounting.toml")),
     ("month", include_str!("../../../scenarios/month.toml")),

@@ -28,6 +28,7 @@ fn only_the_listed_built_in_scenarios_are_partly_modelled() {
             "sp-requests",
             "one-plan",
             "rails",
+            "ocs",
             "all-parties",
             "accounting",
             "month",

@@ -55,6 +55,22 @@ fn payment_by_external_rails_violates_no_property() {
 }
 
 #[test]
+fn payment_at_a_forgetful_ocs_violates_no_property() {
+    let report = passes(&["sweep", "ocs", "--seeds", "1..3", "--require", "nothing"]);
+    assert!(report.contains("3 seeds, 0 violations"), "{report}");
+    for case in [
+        "calls: refund abandoned",
+        "OCS: 5012 to a repeat",
+        "OCS: 3002 after execution",
+        "OCS: requests during a reconnect",
+        "OCS: late answers",
+        "OCS: smaller grants",
+    ] {
+        assert!(count(&report, case) > 0, "{case}: {report}");
+    }
+}
+
+#[test]
 fn lying_province_violates_no_property() {
     sweep("lying-province", 2, 100);
 }

@@ -138,7 +138,13 @@ impl Property for ClearingEntries {
             // A repair would hide a disagreement, and a correct implementation needs none.
             let repaired = state.days().flat_map(|day| &day.disagreements);
             violations.extend(repaired.map(|(peer, what)| format!("{province} has disagreed with {peer}: {what}")));
-            for party in [Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge, Counterparty::UppAccounts] {
+            for party in [
+                Counterparty::Bank,
+                Counterparty::Ismp,
+                Counterparty::Ocs,
+                Counterparty::Recharge,
+                Counterparty::UppAccounts,
+            ] {
                 let theirs = i128::from(rest.country.rails().collected_by(&party, province).as_fen());
                 let ours = self.rails.get(&(province, party.clone())).copied().unwrap_or_default();
                 let doubt = in_doubt(&state, |call| Counterparty::of_rail(call.rail) == party);

@@ -71,6 +71,7 @@ impl FinanceWorkload {
         let mut parties = vec![Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge];
         parties
             .extend(self.country().plan().upp_accounts.contains(&self.province).then_some(Counterparty::UppAccounts));
+        parties.extend(self.country().plan().ocs.contains(&self.province).then_some(Counterparty::Ocs));
         parties.retain(|_| !self.province.is_national());
         parties
     }
