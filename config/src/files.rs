@@ -11,6 +11,9 @@ use crate::{FILE_BYTES_MAX, KEYS, SettingsError, check};
 /// Name of the file with the secrets of a province.
 pub const SECRETS_FILE: &str = "secrets.toml";
 
+/// Name of the file that `secrets.command` turns into the text of [`SECRETS_FILE`].
+pub const SEALED_FILE: &str = "secrets.sealed";
+
 /// Returns `true` if the setting at the dotted `path` is a secret.
 #[must_use]
 pub fn is_secret(path: &str) -> bool {
@@ -38,26 +41,45 @@ fn kind_of(path: &str) -> Option<&'static Kind> {
     KEYS.iter().copied().flatten().find(|key| check::matches(key.path, path)).map(|key| &key.kind)
 }
 
-/// Returns the layer of a settings file, and the file's mode if its group or other users have access.
-pub(crate) fn read_settings(path: &Path) -> Result<(Layer, Option<u32>), SettingsError> {
-    let (text, mode) = read(path).map_err(|source| SettingsError::Unreadable { path: path.to_owned(), source })?;
-    Ok((Layer::file(&text, &format!("file {}", path.display()))?, (mode & 0o077 != 0).then_some(mode)))
+/// A settings file that was read.
+pub(crate) struct SettingsFile {
+    pub(crate) layer: Layer,
+    /// The file's mode, if its group or other users have access.
+    pub(crate) open_mode: Option<u32>,
+    /// The user id of its owner.
+    pub(crate) owner: u32,
 }
 
-/// Returns the possible paths of the secrets file, in order of precedence.
-pub(crate) fn secrets_paths(settings: Option<&Path>, environment: &[(String, String)]) -> Vec<PathBuf> {
+pub(crate) fn read_settings(path: &Path) -> Result<SettingsFile, SettingsError> {
+    let (text, Access { mode, owner }) =
+        read(path).map_err(|source| SettingsError::Unreadable { path: path.to_owned(), source })?;
+    let layer = Layer::file(&text, &format!("file {}", path.display()))?;
+    Ok(SettingsFile { layer, open_mode: (mode & 0o077 != 0).then_some(mode), owner })
+}
+
+/// Returns the possible paths of the secrets file `file_name`, in order of precedence.
+pub(crate) fn secrets_paths(
+    file_name: &str,
+    settings: Option<&Path>,
+    environment: &[(String, String)],
+) -> Vec<PathBuf> {
     let credentials = environment.iter().find(|(name, dir)| name == "CREDENTIALS_DIRECTORY" && !dir.is_empty());
-    let credentials = credentials.map(|(_, dir)| Path::new(dir).join(SECRETS_FILE));
-    credentials.into_iter().chain(settings.map(|file| file.with_file_name(SECRETS_FILE))).collect()
+    let credentials = credentials.map(|(_, dir)| Path::new(dir).join(file_name));
+    credentials.into_iter().chain(settings.map(|file| file.with_file_name(file_name))).collect()
+}
+
+/// Returns the first of `paths` that exists.
+pub(crate) fn first_present(paths: &[PathBuf]) -> Option<&PathBuf> {
+    // A dangling link or an inaccessible directory is an error; skipping it would hide the cause.
+    let is_absent = |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+    paths.iter().find(|path| !is_absent(path))
 }
 
 /// Returns the layer of the first of `paths` that exists.
 pub(crate) fn read_secrets(paths: &[PathBuf]) -> Result<Option<Layer>, SettingsError> {
-    // A dangling link or an inaccessible directory is an error; skipping it would hide the cause.
-    let is_absent = |path: &Path| path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
-    let Some(path) = paths.iter().find(|path| !is_absent(path)) else { return Ok(None) };
+    let Some(path) = first_present(paths) else { return Ok(None) };
     let unusable = |reason: String| SettingsError::Secrets { path: path.clone(), reason };
-    let (text, mode) = read(path).map_err(|error| {
+    let (text, Access { mode, .. }) = read(path).map_err(|error| {
         unusable(match error.kind() {
             io::ErrorKind::PermissionDenied => {
                 format!("cannot be read: {error}; run the command as the node's user (sudo -u mpss mpss …)")
@@ -83,26 +105,32 @@ pub(crate) fn name_absent_secrets(mut error: SettingsError, absent: Option<&Path
     error
 }
 
-/// Returns the contents and the mode of a file.
-fn read(path: &Path) -> io::Result<(String, u32)> {
+/// The permission bits of a file, and the user id of its owner.
+struct Access {
+    mode: u32,
+    owner: u32,
+}
+
+fn read(path: &Path) -> io::Result<(String, Access)> {
     let file = File::open(path)?;
-    let mode = mode_of(&file)?;
+    let access = access_of(&file)?;
     let mut text = String::new();
     file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text)?;
     if text.len() as u64 > FILE_BYTES_MAX {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it is larger than {FILE_BYTES_MAX} bytes")));
     }
-    Ok((text, mode))
+    Ok((text, access))
 }
 
 #[cfg(unix)]
-fn mode_of(file: &File) -> io::Result<u32> {
-    use std::os::unix::fs::PermissionsExt;
-    Ok(file.metadata()?.permissions().mode() & 0o777)
+fn access_of(file: &File) -> io::Result<Access> {
+    use std::os::unix::fs::MetadataExt;
+    let metadata = file.metadata()?;
+    Ok(Access { mode: metadata.mode() & 0o777, owner: metadata.uid() })
 }
 
 /// Other systems have no file modes.
 #[cfg(not(unix))]
-fn mode_of(_: &File) -> io::Result<u32> {
-    Ok(0o600)
+fn access_of(_: &File) -> io::Result<Access> {
+    Ok(Access { mode: 0o600, owner: 0 })
 }

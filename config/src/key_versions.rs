@@ -45,6 +45,7 @@ versioned! {
     Vault "vault" "vault.key";
     Tickets "tickets" "tickets.key";
     Disk "disk" "disk.key";
+    Tls "tls" "tls.file_key";
     Portal "portal" "portal.session_key";
     Ivr "ivr" "ivr.state_key";
     Bank "bank" "rails.bank_inbound_key";

@@ -86,14 +86,25 @@ impl Layer {
         sections
     }
 
+    /// Returns the value at the dotted `path`.
+    pub(crate) fn get(&self, path: &str) -> Option<&Value> {
+        let mut parts = path.split('.');
+        let section = self.0.get(parts.next()?)?;
+        parts.try_fold(section, |value, part| match &value.kind {
+            ValueKind::Table(table) => table.get(part),
+            _ => None,
+        })
+    }
+
     /// The values.
     pub(crate) const fn values(&self) -> &Map<String, Value> {
         &self.0
     }
 }
 
-/// The name of the environment variable that sets `key`.
-pub(crate) fn variable_of(key: &str) -> String {
+/// Returns the name of the environment variable that sets `key`.
+#[must_use]
+pub fn variable_of(key: &str) -> String {
     format!("{PREFIX}{}", key.replace('.', SEPARATOR).to_uppercase())
 }
 

@@ -16,7 +16,7 @@ pub enum SettingsError {
         #[source]
         source: std::io::Error,
     },
-    /// The secrets file exists but cannot be read, or too many users have access to it.
+    /// The secrets file exists but cannot be read, too many users have access to it, or it contradicts `secrets.command`.
     #[error("the secrets file {} {reason}", path.display())]
     Secrets {
         /// The file.

@@ -7,13 +7,17 @@ use serde::Deserialize;
 use crate::check::CheckedValues;
 use crate::key::{Key, Kind};
 
-pub(crate) const KEYS: &[Key] = &[Key { path: "tls.dir", kind: Kind::DirectoryOrEmpty }];
+pub(crate) const KEYS: &[Key] =
+    &[Key { path: "tls.dir", kind: Kind::DirectoryOrEmpty }, Key { path: "tls.file_key", kind: Kind::LongKeyOrEmpty }];
 
 /// Section `[tls]`.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TlsSettings {
     dir: String,
+    /// All versions are in [`crate::Settings::key_versions`].
+    #[serde(rename = "file_key")]
+    _file_key: serde::de::IgnoredAny,
 }
 
 impl TlsSettings {

@@ -16,6 +16,8 @@ pub enum Exit {
     NotStarted = 3,
     /// A fatal error occurred while running: disk error, corruption or divergence.
     Stopped = 4,
+    /// `secrets.command` has not printed the secrets. A later attempt may succeed.
+    SecretsUnavailable = 5,
 }
 
 impl From<Exit> for ExitCode {
@@ -47,6 +49,11 @@ impl Failure {
     /// Creates a startup error.
     pub fn start(message: impl Into<String>) -> Self {
         Self { exit: Exit::NotStarted, message: message.into() }
+    }
+
+    /// Creates the error of a command that seals or unseals the secrets.
+    pub fn secrets(message: impl Into<String>) -> Self {
+        Self { exit: Exit::SecretsUnavailable, message: message.into() }
     }
 
     /// Creates a fatal runtime error.

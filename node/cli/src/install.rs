@@ -2,21 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::fs::{File, Permissions};
-use std::io;
+use std::io::{self, Read};
 use std::net::{ToSocketAddrs, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown, lchown};
 use std::path::{Path, PathBuf};
 
-use mpss_config::SECRETS_FILE;
-use mpss_tls::directory::{TlsDir, write, write_public};
-use mpss_tls::{CaChain, Certificate, ServerCa};
+use mpss_config::{SEALED_FILE, SECRETS_FILE};
+use mpss_tls::directory::{TlsDir, private_key_files, write_bytes, write_public};
+use mpss_tls::{CaChain, Certificate, FileKeys, ServerCa};
 use rustix::fs::{Mode, OFlags};
 use rustix::io::Errno;
 
 use super::arguments::{Host, InstallArguments};
 use super::ca::now;
 use super::nodes_dir::{CA_FILE, NodesDir, SERVER_FILE, SourceFile, TEMPLATE_FILE};
+use super::province_secrets::{ProvinceSecrets, file_keys};
+use super::sealing::Sealing;
 use super::secret_files::{is_root, system_users};
 use super::settings_file::{SettingsFile, read_text};
 use super::{Failure, Printer, config_check};
@@ -26,7 +28,9 @@ const NODE_FILE: &str = "node.toml";
 pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
     let into = std::path::absolute(&arguments.into).map_err(|error| unwritable(&arguments.into, &error))?;
-    let source = NodesDir::read(&arguments.source)?;
+    // The command must work for the user of the node.
+    let user = service_of(&into).map(|(user, _)| user).or_else(|| Some(into.metadata().ok()?.uid()));
+    let source = NodesDir::read_for(&arguments.source, user.filter(|user| *user != 0))?;
     let installed = read_installed(&into.join(NODE_FILE))?;
     // The settings of a node that joined later exist only on its machine.
     let has_joined = installed.as_ref().is_some_and(|file| {
@@ -48,10 +52,14 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
 
     // Text by path below `into`.
     let mut files = BTreeMap::new();
-    let secrets = choose_secrets(&source, &into, printer)?;
+    if source.sealing.is_some() {
+        node.check_has_no_secret()?;
+    }
+    let old_secrets = read_installed_secrets(&source, &into, installed.as_ref())?;
+    let secrets = choose_secrets(&source, old_secrets.as_ref(), printer)?;
     let origin = |key: &str| {
-        let file = secrets.as_ref().filter(|file| file.settings.values.contains_key(key)).unwrap_or(node);
-        format!("file {}", file.path.display())
+        let file = secrets.as_ref().filter(|file| file.settings.values.contains_key(key));
+        format!("file {}", file.map_or(&node.path, |file| &file.path).display())
     };
     let complete = secrets.as_ref().map_or_else(|| node.settings.clone(), |file| node.settings.with(&file.settings));
     let settings = complete.validate(std::env::vars().collect(), &origin).map_err(|mut failure| {
@@ -60,9 +68,14 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
         }
         failure
     })?;
-    files.extend(secrets.as_ref().map(|file| (SECRETS_FILE.to_owned(), file.text.clone())));
+    let secrets_name = if source.sealing.is_some() { SEALED_FILE } else { SECRETS_FILE };
+    let stored = secrets.as_ref().and_then(|secrets| secrets.stored.as_deref());
+    let old_keys = old_secrets.as_ref().map(|old| file_keys(&old.secrets.settings)).unwrap_or_default();
+    let keys = FileKeys::of(&settings).with_older(&source.file_keys).with_older(&old_keys);
     let tls = into.join("tls");
-    for (name, text) in choose_tls_files(&source, &tls, printer)? {
+    let mut tls_files = choose_tls_files(&source, &tls, &keys, printer)?;
+    encrypt_private_keys(&mut tls_files, &tls, &keys)?;
+    for (name, text) in tls_files {
         if name == CA_FILE {
             files.insert(CA_FILE.to_owned(), text.clone());
         }
@@ -70,6 +83,10 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
     }
     if is_template {
         files.insert(TEMPLATE_FILE.to_owned(), with_tls_dir(node, &tls));
+        let commands = node.settings.commands();
+        if let Some(own) = installed.filter(|own| own.settings.commands() != commands) {
+            files.insert(NODE_FILE.to_owned(), own.text_with_commands(&commands));
+        }
     } else {
         let text = with_tls_dir(node, &tls);
         if let Some(previous) = installed.filter(|installed| installed.text != text) {
@@ -81,7 +98,17 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
         }
     }
 
-    let changed = write_all(&into, &files)?;
+    let mut contents: BTreeMap<&str, &[u8]> =
+        files.iter().map(|(name, text)| (name.as_str(), text.as_bytes())).collect();
+    contents.extend(stored.map(|bytes| (secrets_name, bytes.as_slice())));
+    let changed = write_all(&into, &contents)?;
+    for name in [SECRETS_FILE, SEALED_FILE].into_iter().filter(|name| !contents.contains_key(name)) {
+        match std::fs::remove_file(into.join(name)) {
+            Ok(()) => printer.line(format!("removed {name}")),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(unwritable(&into.join(name), &error)),
+        }
+    }
     if !changed.is_empty() {
         printer.line(format!("wrote {}", changed.join(", ")));
     }
@@ -105,7 +132,7 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
         config_check::run_for(&config, false, output)
             .map_err(|failure| Failure { message: format!("{state}, but: {failure}"), exit: failure.exit })?;
     }
-    let needs_restart = changed.iter().any(|name| name.ends_with(".toml"));
+    let needs_restart = changed.iter().any(|name| name.ends_with(".toml") || name == SEALED_FILE);
     // Only `mpss init --from` writes a production group without initial users.
     let needs_restore = matches!(settings.auth.mode, mpss_config::AuthMode::Production)
         && !settings.initial_members.is_empty()
@@ -121,20 +148,22 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
     Ok(())
 }
 
-/// Reads an installed file, if there is one. Its text is written back for the node's user, who may have replaced it with
-/// a symbolic link to a file that only root can read.
 fn read_installed(path: &Path) -> Result<Option<SourceFile>, Failure> {
-    let file = match rustix::fs::open(path, OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK, Mode::empty()) {
-        Ok(file) => File::from(file),
-        Err(Errno::NOENT) => return Ok(None),
+    open_installed(path)?.map(|file| SourceFile::from_file(path, file)).transpose()
+}
+
+/// Opens an installed file, if there is one. Its text is written back for the node's user, who may have replaced it with
+/// a symbolic link to a file that only root can read.
+fn open_installed(path: &Path) -> Result<Option<File>, Failure> {
+    match rustix::fs::open(path, OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK, Mode::empty()) {
+        Ok(file) => Ok(Some(File::from(file))),
+        Err(Errno::NOENT) => Ok(None),
         Err(Errno::LOOP) => {
             let remedy = "replace it with a regular file, or remove it";
-            return Err(Failure::usage(format!("{} is a symbolic link; {remedy}", path.display())));
+            Err(Failure::usage(format!("{} is a symbolic link; {remedy}", path.display())))
         }
-        Err(error) => return Err(unwritable(path, &io::Error::from(error))),
-    };
-    let text = io::read_to_string(file).map_err(|error| unwritable(path, &error))?.replace('\u{feff}', "");
-    Ok(Some(SourceFile { path: path.to_owned(), settings: SettingsFile::parse(&text, path)?, text }))
+        Err(error) => Err(unwritable(path, &io::Error::from(error))),
+    }
 }
 
 /// Returns the node whose host is this machine.
@@ -167,31 +196,81 @@ fn node_of_this_machine(source: &NodesDir) -> Result<&SourceFile, Failure> {
     )))
 }
 
-/// Returns the secrets file to use: that of `source`, unless it lacks a secret that is installed.
-fn choose_secrets(source: &NodesDir, into: &Path, printer: &mut Printer) -> Result<Option<SourceFile>, Failure> {
-    let installed = read_installed(&into.join(SECRETS_FILE))?;
-    let (Some(new), Some(old)) = (&source.secrets, &installed) else {
-        return Ok(installed.or_else(|| source.secrets.clone()));
+/// The secrets that a machine has.
+struct InstalledSecrets {
+    secrets: ProvinceSecrets,
+    /// Whether a node with the new settings could read their file.
+    is_usable: bool,
+}
+
+/// Reads the secrets in `into`. `node` has the command that unseals them, if the new one cannot.
+fn read_installed_secrets(
+    source: &NodesDir,
+    into: &Path,
+    node: Option<&SourceFile>,
+) -> Result<Option<InstalledSecrets>, Failure> {
+    if let Some(plain) = read_installed(&into.join(SECRETS_FILE))? {
+        let secrets = ProvinceSecrets::from_text(plain.path, &plain.text)?;
+        return Ok(Some(InstalledSecrets { secrets, is_usable: source.sealing.is_none() }));
+    }
+    let path = into.join(SEALED_FILE);
+    let Some(mut file) = open_installed(&path)? else { return Ok(None) };
+    let mut sealed = Vec::new();
+    file.read_to_end(&mut sealed).map_err(|error| unwritable(&path, &error))?;
+    let unseal = |sealing: &Sealing| ProvinceSecrets::unseal(path.clone(), Some(sealed.clone()), sealing).ok();
+    let same = source.secrets.clone().filter(|new| new.stored.as_deref() == Some(&sealed));
+    if let Some(secrets) = same.or_else(|| unseal(source.sealing.as_ref()?)) {
+        return Ok(Some(InstalledSecrets { secrets, is_usable: true }));
+    }
+    let template = read_installed(&into.join(TEMPLATE_FILE))?;
+    let former = node.or(template.as_ref()).and_then(|file| Sealing::of(&file.settings, Some(file.owner)));
+    let secrets = former.as_ref().and_then(unseal).ok_or_else(|| {
+        Failure::secrets(format!(
+            "neither the new nor the installed secrets.command unseals {}; secrets are never overwritten. Try again, \
+             or move the file away if it is damaged",
+            path.display()
+        ))
+    })?;
+    Ok(Some(InstalledSecrets { secrets, is_usable: false }))
+}
+
+/// Returns the secrets to use: those of `source`, unless they lack one that is installed and was not retired.
+fn choose_secrets(
+    source: &NodesDir,
+    installed: Option<&InstalledSecrets>,
+    printer: &mut Printer,
+) -> Result<Option<ProvinceSecrets>, Failure> {
+    let (Some(new), Some(InstalledSecrets { secrets: old, is_usable })) = (&source.secrets, installed) else {
+        let usable = installed.filter(|old| old.is_usable).map(|old| old.secrets.clone());
+        return Ok(usable.or_else(|| source.secrets.clone()));
     };
-    let (new_values, old_values) = (&new.settings.values, &old.settings.split_secrets().0.values);
-    let (new_path, old_path) = (new.path.display(), old.path.display());
-    if let Some(key) = old_values.keys().find(|key| new_values.get(*key).is_some_and(|new| *new != old_values[*key])) {
+    let lacking = new.unknown_in(old);
+    let Some(first) = lacking.first() else { return Ok(Some(new.clone())) };
+    let [new_path, old_path] = [new, old].map(|secrets| secrets.path.display());
+    if let Some(key) = old.unknown_in(new).iter().find(|key| lacking.contains(key)) {
         return Err(Failure::usage(format!(
             "{key} differs between {new_path} and {old_path}; secrets are never overwritten. Install the files of this \
              province, or move the installed file away"
         )));
     }
-    let lacking = old_values.keys().find(|key| !new_values.contains_key(*key));
-    if let Some(key) = lacking {
-        printer.line(format!("kept {old_path}, because {new_path} lacks {key}"));
+    if !is_usable {
+        return Err(Failure::usage(format!(
+            "{new_path} lacks {first}, and {old_path} is stored in another way; install the newest files of the province"
+        )));
     }
-    Ok(Some(if lacking.is_some() { old.clone() } else { new.clone() }))
+    printer.line(format!("kept {old_path}, because {new_path} lacks {first}"));
+    Ok(Some(old.clone()))
 }
 
 /// Returns the files to write to `dir`. A node may have changed its key or chain since `source` was made.
-fn choose_tls_files(source: &NodesDir, dir: &Path, printer: &mut Printer) -> Result<BTreeMap<String, String>, Failure> {
+fn choose_tls_files(
+    source: &NodesDir,
+    dir: &Path,
+    keys: &FileKeys,
+    printer: &mut Printer,
+) -> Result<BTreeMap<String, String>, Failure> {
     let province = source.key.province;
-    let installed = TlsDir::new(dir, province);
+    let installed = TlsDir::new(dir, province).with_file_keys(keys.clone());
     let mut files = source.tls.clone();
     let chain_name = format!("{province}.chain.pem");
     let offered = files.get(&chain_name).map(|text| CaChain::from_pem(text, &source.key)).transpose();
@@ -233,6 +312,24 @@ fn choose_tls_files(source: &NodesDir, dir: &Path, printer: &mut Printer) -> Res
     Ok(files)
 }
 
+/// Encrypts the private keys among `files` with the active key, and adds those that only `dir` has.
+fn encrypt_private_keys(files: &mut BTreeMap<String, String>, dir: &Path, keys: &FileKeys) -> Result<(), Failure> {
+    let dir_owner = dir.symlink_metadata().map(|dir| dir.uid()).ok();
+    for path in private_key_files(dir).into_iter().filter(|_| !keys.is_empty()) {
+        let name = path.strip_prefix(dir).unwrap_or(&path).display().to_string();
+        // A link may lead to a key of another user, which the node must not get.
+        let file = open_installed(&path).ok().flatten();
+        let file = file.filter(|file| file.metadata().is_ok_and(|file| Some(file.uid()) == dir_owner));
+        if let Some(file) = file.filter(|_| !files.contains_key(&name)) {
+            files.insert(name, io::read_to_string(file).map_err(|error| unwritable(&path, &error))?);
+        }
+    }
+    for (name, text) in files {
+        *text = keys.encrypt(text).map_err(|error| error.in_file(Path::new(name)))?.to_string();
+    }
+    Ok(())
+}
+
 /// Returns the text of `file` with another `tls.dir`, and if possible with the operator's comments.
 fn with_tls_dir(file: &SourceFile, dir: &Path) -> String {
     let mut wanted = file.settings.clone();
@@ -247,25 +344,30 @@ fn with_tls_dir(file: &SourceFile, dir: &Path) -> String {
 }
 
 /// Writes `files` below `into`, and returns the names of those that changed.
-fn write_all(into: &Path, files: &BTreeMap<String, String>) -> Result<Vec<String>, Failure> {
+fn write_all(into: &Path, files: &BTreeMap<&str, &[u8]>) -> Result<Vec<String>, Failure> {
     let top = OpenDirectory::create_top(into).map_err(|error| unwritable(into, &error))?;
     let tls = top.create_private("tls")?;
-    let has_partners = files.keys().any(|name| name.starts_with("tls/partners/"));
-    let partners = has_partners.then(|| tls.create_private("partners")).transpose()?;
+    let mut subdirectories = BTreeMap::new();
+    for (name, _) in files.keys().filter_map(|name| name.strip_prefix("tls/")?.split_once('/')) {
+        subdirectories.insert(format!("tls/{name}"), tls.create_private(name)?);
+    }
     let mut changed = Vec::new();
     // In reverse order, so that node.toml appears after the files that it needs.
-    for (name, text) in files.iter().rev() {
-        let (dir, file_name) = match (name.rsplit_once('/'), &partners) {
-            (Some(("tls/partners", file_name)), Some(partners)) => (partners, file_name),
-            (Some((_, file_name)), _) => (&tls, file_name),
-            (None, _) => (&top, name.as_str()),
+    for (&name, &bytes) in files.iter().rev() {
+        let (dir, file_name) = match name.rsplit_once('/') {
+            Some((parent, file_name)) => (subdirectories.get(parent).unwrap_or(&tls), file_name),
+            None => (&top, name),
         };
         let path = dir.stable_path().join(file_name);
-        if read_text(&path).ok().as_ref() != Some(text) {
-            changed.push(name.clone());
+        if std::fs::read(&path).ok().as_deref() != Some(bytes) {
+            changed.push(name.to_owned());
         }
         // Unchanged files are written too, which repairs their owner and mode.
-        let written = if name == CA_FILE { write_public(&path, text) } else { write(&path, text) };
+        let written = if name == CA_FILE {
+            write_public(&path, &String::from_utf8_lossy(bytes))
+        } else {
+            write_bytes(&path, bytes)
+        };
         written.map_err(|error| {
             let [stable, shown] = [&path, &into.join(name)].map(|one| one.display().to_string());
             Failure::usage(error.to_string().replace(&stable, &shown))
@@ -290,23 +392,22 @@ impl OpenDirectory {
         let is_new = !into.exists();
         std::fs::create_dir_all(into)?;
         let file = File::open(into)?;
-        let is_system = is_root() && into == Path::new("/etc/mpss");
-        let service = system_users().into_iter().find(|user| is_system && user.name == "mpss");
+        let service = service_of(into);
         if is_new || service.is_some() {
             file.set_permissions(Permissions::from_mode(0o755))?;
         }
         if service.is_some() {
-            // systemd reads the secrets as root, so the service must not be able to replace them with a link.
+            // Root's commands read the secrets, so the service must not be able to replace them with a link.
             fchown(&file, Some(0), Some(0))?;
         }
-        Ok(Self { file, path: into.to_owned(), service: service.map(|user| (user.id, user.group)) })
+        Ok(Self { file, path: into.to_owned(), service })
     }
 
     /// Gives the service a file that root has written here. It may only read the secrets.
     fn hand_over(&self, name: &str) -> io::Result<()> {
         let Some((user, group)) = self.service else { return Ok(()) };
         let path = self.stable_path().join(name);
-        if name != SECRETS_FILE {
+        if name != SECRETS_FILE && name != SEALED_FILE {
             return lchown(&path, Some(user), Some(group));
         }
         lchown(&path, None, Some(group))?;
@@ -339,6 +440,12 @@ impl OpenDirectory {
     }
 }
 
+/// Returns the user and group id of the service, if root installs into its directory.
+fn service_of(into: &Path) -> Option<(u32, u32)> {
+    let is_system = is_root() && into == Path::new("/etc/mpss");
+    system_users().into_iter().find(|user| is_system && user.name == "mpss").map(|user| (user.id, user.group))
+}
+
 fn unwritable(dir: &Path, error: &io::Error) -> Failure {
     let remedy = if error.kind() == io::ErrorKind::PermissionDenied { "; run the command with sudo" } else { "" };
     Failure::usage(format!("{}: {error}{remedy}", dir.display()))
@@ -360,7 +467,7 @@ mod tests {
         fs::create_dir(&victim).expect("created");
         fs::rename(into.join("tls"), &moved).expect("moved");
         symlink(&victim, into.join("tls")).expect("a link");
-        write(&tls.stable_path().join(CA_FILE), "text").expect("written");
+        write_public(&tls.stable_path().join(CA_FILE), "text").expect("written");
         assert!(moved.join(CA_FILE).exists() && !victim.join(CA_FILE).exists());
         assert!(top.create_private("tls").is_err());
     }

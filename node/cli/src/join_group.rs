@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use mpss_client::{ReplicaInfo, SnapshotTransfer, endpoints};
-use mpss_config::{MemberSettings, SECRETS_FILE, Settings};
+use mpss_config::{MemberSettings, SEALED_FILE, SECRETS_FILE, Settings};
 use mpss_tls::Certificate;
 use mpss_tls::directory::read;
 use mpss_values::ReplicaCondition;
@@ -187,7 +187,8 @@ fn write_settings(
     let keeps_host = arguments.number.is_some() || arguments.replace == Some(settings.node.number);
     let host = arguments.host.clone().or_else(|| file.host().filter(|_| keeps_host));
     let host = host.ok_or_else(|| Failure::usage("--host must name the address or DNS name of this machine"))?;
-    let [theirs, ours] = [member, config.as_path()].map(|file| file.with_file_name(SECRETS_FILE));
+    let secrets_file = if settings.secrets.command.is_empty() { SECRETS_FILE } else { SEALED_FILE };
+    let [theirs, ours] = [member, config.as_path()].map(|file| file.with_file_name(secrets_file));
     if theirs.exists() && !ours.exists() {
         return Err(Failure::usage(format!("{} does not exist; copy {} there", ours.display(), theirs.display())));
     }

@@ -11,7 +11,7 @@ use super::staff::settings_of;
 use super::{Align, Failure, Printer, Table};
 
 /// For each key: its name, the effect of losing it, and when an older version may be removed.
-const KEYS: [(&str, &str, &str); 11] = [
+const KEYS: [(&str, &str, &str); 12] = [
     ("password", "no password verifies", "once all subscribers and staff have set a password since; else keep it"),
     ("password_encryption", "roaming fails for 10 minutes", "an hour after the last node has switched"),
     (
@@ -21,6 +21,7 @@ const KEYS: [(&str, &str, &str); 11] = [
     ),
     ("tickets", "tickets must be fetched again", "once the tickets issued earlier are used or expired"),
     ("disk", "no data directory or backup can be read", "because older data stays encrypted with it"),
+    ("tls", "no private key in tls.dir can be read", "now: `mpss install` has encrypted the files again"),
     ("portal", "all users must sign in again", "once earlier sessions have expired; removing it sooner signs them out"),
     ("ivr", "calls in progress fail", "ivr.call_lifetime_ms after the last node has switched"),
     ("bank", "the bank needs a new one", PARTNER_HAS_SWITCHED),
@@ -113,14 +114,13 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
         )));
     }
     let Some((oldest, _)) = older.first() else {
-        let hold = if name == "password" { String::new() } else { format!(" and {name}.active_version = {newest}") };
-        printer.conclude(format!("All nodes have only version {newest} of {name}. To rotate it, set {section}.{} (`openssl rand -hex 32`){hold} on each node, restart them one at a time, and run this again.", u32::from(newest) + 1));
+        printer.conclude(format!("All nodes have only version {newest} of {name}. To rotate it, run `mpss secrets set DIR {section}.{} --random`, install the files, restart the nodes one at a time, and run this again.", u32::from(newest) + 1));
         return Ok(());
     };
     let behind = nodes_where(nodes, name, |key| key.in_use != newest.to_string());
     if !behind.is_empty() {
         return Err(Failure::check(format!(
-            "all nodes have version {newest}: set {name}.active_version = 0 at node {behind}, restart, and run this again"
+            "all nodes have version {newest}: run `mpss secrets activate DIR {name}`, install the files at node {behind}, restart, and run this again"
         )));
     }
     if name == "vault" {
@@ -128,7 +128,7 @@ fn rotate(group: &Group, nodes: &Nodes, name: &str, printer: &mut Printer) -> Re
     }
     let condition = KEYS.iter().find(|key| key.0 == name).map_or("", |key| key.2);
     let digests = if *oldest == 1 && matches!(name, "vault" | "portal") {
-        format!(" In the same edit, put its value into {name}.digest_key.")
+        format!(" Its value must become {name}.digest_key, which `mpss secrets remove` ensures.")
     } else {
         String::new()
     };
@@ -152,10 +152,10 @@ fn next_bank_step(nodes: &Nodes, bank: &str) -> Result<String, String> {
     }
     match versions.len() {
         1 => Ok(format!(
-            "All nodes have one key of {name}. To rotate it, set banks.{bank}.other_inbound_key (`openssl rand -hex 32`) on each node, restart them one at a time, and run this again."
+            "All nodes have one key of {name}. To rotate it, set banks.{bank}.other_inbound_key (`mpss secrets set`) on each node, restart them one at a time, and run this again."
         )),
         2 => Ok(format!(
-            "All nodes accept both keys of {name}. If banks.{bank}.other_inbound_key is the new one, give it to the bank and swap it with inbound_key. Otherwise remove it {PARTNER_HAS_SWITCHED}."
+            "All nodes accept both keys of {name}. If banks.{bank}.other_inbound_key is the new one, give it to the bank and swap it with inbound_key (`mpss secrets activate DIR {name}`). Otherwise remove it {PARTNER_HAS_SWITCHED}."
         )),
         _ => Err(format!("the nodes sign with different keys: finish swapping those of banks.{bank}, and restart")),
     }

@@ -29,6 +29,7 @@ pub(super) struct SystemUser {
     pub(super) name: String,
     pub(super) id: u32,
     pub(super) group: u32,
+    pub(super) home: String,
 }
 
 /// Returns the local users; none if `/etc/passwd` is missing, as in a container image.
@@ -36,7 +37,9 @@ pub(super) fn system_users() -> Vec<SystemUser> {
     let parse = |line: &str| {
         let mut fields = line.split(':');
         let name = fields.next()?.to_owned();
-        Some(SystemUser { name, id: fields.nth(1)?.parse().ok()?, group: fields.next()?.parse().ok()? })
+        let id = fields.nth(1)?.parse().ok()?;
+        let group = fields.next()?.parse().ok()?;
+        Some(SystemUser { name, id, group, home: fields.nth(1)?.to_owned() })
     };
     std::fs::read_to_string("/etc/passwd").unwrap_or_default().lines().filter_map(parse).collect()
 }

@@ -53,8 +53,7 @@ pub fn run(arguments: &ServeArguments, extension: &mut dyn Extension, printer: &
         printer.flush();
         return Ok(());
     }
-    let settings = Settings::load(Some(arguments.config.as_path()), std::env::vars())
-        .map_err(|error| Failure::usage(error_chain(&error)))?;
+    let settings = super::settings_of(&arguments.config)?;
     super::secret_files::check_owner(&arguments.config)?;
     mpss_runtime::real::disk::restrict_umask();
     start_logs(&settings.telemetry.log, &settings.telemetry.format, LogTarget::Stderr).map_err(Failure::usage)?;
@@ -110,7 +109,7 @@ async fn serve(
     secrets::check_at_start(&others, &settings).await?;
     known_secrets::check(&settings.node.data_dir, &settings)?;
     if let Some(lost) = known_secrets::lost(&settings.node.data_dir, &settings) {
-        tracing::warn!("{lost}; copy secrets.toml from a working node");
+        tracing::warn!("{lost}; copy the secrets from a working node");
     }
     let shared = settings.clone();
     let node = Node::start(settings, env, listeners).await.map_err(failure)?;

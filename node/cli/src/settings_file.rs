@@ -9,7 +9,13 @@ use mpss_config::{Settings, SettingsError};
 use toml::{Table, Value};
 
 use super::arguments::Host;
+use super::arguments::secrets::SealArguments;
 use super::{Failure, error_chain};
+
+/// The setting of the command that prints the secrets.
+pub(super) const COMMAND: &str = "secrets.command";
+/// The setting of the command that seals them.
+pub(super) const SEAL_COMMAND: &str = "secrets.seal_command";
 
 /// The settings of all listeners, in the order of their default ports.
 pub(super) const LISTENERS: [&str; 7] =
@@ -115,6 +121,22 @@ impl SettingsFile {
     pub(super) fn split_secrets(&self) -> (Self, Self) {
         let (secrets, others) = self.values.clone().into_iter().partition(|(key, _)| mpss_config::is_secret(key));
         (Self { values: secrets }, Self { values: others })
+    }
+
+    /// Returns the section `[secrets]`.
+    pub(super) fn commands(&self) -> Self {
+        let mut values = self.values.clone();
+        values.retain(|key, _| key == COMMAND || key == SEAL_COMMAND);
+        Self { values }
+    }
+
+    /// Sets the commands, if the options name them.
+    pub(super) fn set_commands(&mut self, options: &SealArguments) {
+        for (key, command) in [(COMMAND, &options.unseal_with), (SEAL_COMMAND, &options.seal_with)] {
+            if let Some(command) = command {
+                self.set(key, command.0.clone());
+            }
+        }
     }
 
     /// Removes the values that only the first start of a group uses: its members, users and tokens.

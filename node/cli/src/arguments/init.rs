@@ -64,12 +64,16 @@ pub struct InitArguments {
     #[arg(long, value_name = "OLD", conflicts_with = "users")]
     pub from: Option<PathBuf>,
 
+    /// The commands of an HSM or a key management service.
+    #[command(flatten)]
+    pub commands: super::secrets::SealArguments,
+
     /// Number of the first node
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub first_number: u32,
 
     /// For local testing only: no TLS for callers, built-in users with well-known tokens, and a script for a first sale
-    #[arg(long, conflicts_with_all = ["hosts", "users", "aliases", "from"])]
+    #[arg(long, conflicts_with_all = ["hosts", "users", "aliases", "from", "seal_with"])]
     pub development: bool,
 
     /// Print the result as JSON, including the invitation links

@@ -31,7 +31,9 @@ impl From<TlsError> for Failure {
 pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     match subcommand {
         CaSubcommand::Init { nation, root } => root::init(nation, root, printer),
-        CaSubcommand::Request { province, dir } => province::request(*province, dir, printer),
+        CaSubcommand::Request { province, dir, config } => {
+            province::request_in(dir, *province, config.as_deref(), printer)
+        }
         CaSubcommand::Sign { requests, days, yes, root } => root::sign(requests, *days, *yes, root, printer),
         CaSubcommand::Show { file: Some(file), .. } => show(&directory::read(file, Certificate::all_in)?, 0, printer),
         // Skip the node's own certificate, which it renews ten days before expiry.

@@ -31,14 +31,14 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
         ));
     }
     let dir = directory.key.with_file_name("next");
-    let next = TlsDir::new(&dir, province);
+    let next = TlsDir::new(&dir, province).with_file_keys(directory.file_keys.clone());
     let old = dir.join("old.pem");
     let list = dir.join("revoked.crl");
     if !old.exists() {
         write(&old, &read(&directory.chain, Certificate::all_in)?[0].to_pem())?;
     }
     if !next.chain.exists() {
-        request(province, &dir, printer)?;
+        request(&next, province, printer)?;
         printer.line(format!(
             "Step 1 of 3. At the root: mpss ca sign {province}.csr. Put the certificate chain at {}, and run this again.",
             next.chain.display()

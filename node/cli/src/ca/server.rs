@@ -5,12 +5,13 @@ use mpss_tls::{Certificate, ServerCa};
 
 use super::{last_day, now};
 use crate::arguments::ServerArguments;
-use crate::nodes_dir::{SERVER_CA_FILE, SERVER_FILE};
+use crate::nodes_dir::{NodesDir, SERVER_CA_FILE, SERVER_FILE};
 use crate::{Failure, Printer};
 
 pub(super) fn run(arguments: &ServerArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
-    let ca = read(&arguments.dir.join(SERVER_CA_FILE), ServerCa::from_pem)
+    let file_keys = NodesDir::read(&arguments.dir)?.file_keys;
+    let ca = read(&arguments.dir.join(SERVER_CA_FILE), |text| ServerCa::from_pem(&file_keys.decrypt(text)?))
         .map_err(|error| Failure::usage(format!("{error}; name the directory that `mpss init` wrote")))?;
     let path = arguments.dir.join("nodes/tls").join(SERVER_FILE);
     let mut previous = Vec::new();
@@ -33,7 +34,7 @@ pub(super) fn run(arguments: &ServerArguments, printer: &mut Printer) -> Result<
         return Err(Failure::usage(format!("{} does not exist; name the nodes with --hosts", path.display())));
     }
     let text = ca.issue(&names, now())?;
-    write(&path, &text)?;
+    write(&path, &file_keys.encrypt(&text)?)?;
 
     let issued = Certificate::all_in(&text)?.swap_remove(0);
     let (names, until) = (issued.names(), last_day(&issued));

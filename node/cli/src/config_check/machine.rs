@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use mpss_config::Settings;
+use mpss_config::{SEALED_FILE, SECRETS_FILE, Settings};
 use rustix::process::{Resource, geteuid, getrlimit};
 
 use super::Report;
@@ -51,7 +51,7 @@ impl NodeUser {
 pub(super) fn check_files(config: &Path, settings: &Settings, report: &mut Report<'_>) {
     let owner = fs::metadata(config).ok().filter(|file| geteuid().is_root() && file.uid() != 0);
     let user = owner.map(|file| NodeUser { uid: file.uid(), gid: file.gid() });
-    let mut inputs = vec![config.to_owned(), config.with_file_name("secrets.toml")];
+    let mut inputs = vec![config.to_owned(), config.with_file_name(SECRETS_FILE), config.with_file_name(SEALED_FILE)];
     if let Some(dir) = settings.tls.dir() {
         let entries = [dir.to_owned(), dir.join("partners")].into_iter().flat_map(fs::read_dir).flatten().flatten();
         inputs.extend(entries.map(|entry| entry.path()).chain([dir.to_owned()]));

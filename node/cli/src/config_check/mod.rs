@@ -6,7 +6,7 @@ use mpss_client::Client;
 use serde::Serialize;
 
 use super::staff::settings_of;
-use super::{Failure, Paint, Printer, client_runtime, error_chain};
+use super::{Exit, Failure, Paint, Printer, client_runtime, error_chain};
 
 mod machine;
 mod network;
@@ -109,6 +109,9 @@ pub(super) fn run_for(file: &Path, as_json: bool, printer: &mut Printer) -> Resu
 async fn check(file: &Path, report: &mut Report<'_>) {
     let settings = match settings_of(file) {
         Ok(settings) => settings,
+        Err(failure) if failure.exit == Exit::SecretsUnavailable => {
+            return report.error("secrets", failure.message, "check the HSM, and this user's access to it");
+        }
         Err(failure) => {
             let remedy = "run this as the node's user (sudo -u mpss), and correct the file; `mpss serve \
                           --print-defaults` describes every setting";

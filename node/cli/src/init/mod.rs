@@ -7,16 +7,18 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use askama::Template;
-use mpss_config::{SECRETS_FILE, Settings};
+use mpss_config::{SEALED_FILE, SECRETS_FILE, Settings, VersionedKey};
 use mpss_domain::{Msisdn, Operator, ProvinceId};
-use mpss_tls::directory::{read, write, write_public};
-use mpss_tls::{ProvinceKey, ServerCa};
+use mpss_tls::directory::{read, write, write_bytes, write_public};
+use mpss_tls::{FileKeys, ProvinceKey, ServerCa};
 
 use super::arguments::{Host, InitArguments};
 use super::ca::now;
 use super::nodes_dir::{CA_FILE, NodesDir, SERVER_CA_FILE, SERVER_FILE, SourceFile};
+use super::province_secrets::secrets_heading;
+use super::sealing::Sealing;
 use super::secret_files::pepper;
-use super::settings_file::{LISTENERS, SettingsFile, listeners, read_text};
+use super::settings_file::{COMMAND, LISTENERS, SEAL_COMMAND, SettingsFile, listeners, read_text};
 use super::{Failure, Printer, initial_staff};
 
 mod report;
@@ -46,7 +48,9 @@ const SECRETS: [&str; 9] = [
 ];
 
 /// The settings that `--set` must not change, each with the option that does.
-const RESERVED: [(&str, &str); 5] = [
+const RESERVED: [(&str, &str); 7] = [
+    (COMMAND, "--unseal-with"),
+    (SEAL_COMMAND, "--seal-with"),
     ("node.province", "--province"),
     ("node.number", "--first-number"),
     ("node.host", "--hosts"),
@@ -100,6 +104,8 @@ struct Output {
     public: BTreeMap<String, String>,
     /// Text by path, of the files that only their owner may read.
     private: BTreeMap<String, String>,
+    /// The content of `secrets.sealed`.
+    sealed: Option<Vec<u8>>,
     nodes: Vec<NewNode>,
     /// The link of each first user.
     invitations: BTreeMap<String, String>,
@@ -114,13 +120,16 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
     printer.set_json(arguments.json);
     let dir = &arguments.dir;
     if dir.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
-        let state = if NodesDir::read(dir).is_ok() { "already has the files of a province" } else { "is not empty" };
+        let state = if NodesDir::is_at(dir) { "already has the files of a province" } else { "is not empty" };
         return Err(Failure::usage(format!(
             "{} {state}; nothing was changed, because secrets are never overwritten. To start again, name a new directory",
             dir.display()
         )));
     }
     let output = prepare(arguments)?;
+    if let Some(sealed) = &output.sealed {
+        write_bytes(&dir.join("nodes").join(SEALED_FILE), sealed)?;
+    }
     for (path, text) in &output.private {
         write(&dir.join(path), text)?;
     }
@@ -152,8 +161,27 @@ fn prepare(arguments: &InitArguments) -> Result<Output, Failure> {
     if let Some(staff) = &staff {
         shared = shared.with(&SettingsFile::parse(&staff.settings_toml, Path::new("--user"))?);
     }
+    let sealing = Sealing::of(&shared.commands(), old.as_ref().map(|old| old.template().owner));
+    let sealing = sealing.filter(|_| !shared.commands().values.is_empty());
+    if sealing.is_none() && old.as_ref().is_some_and(|old| old.sealing.is_some()) {
+        return Err(Failure::usage("--from has sealed secrets; name the commands with --seal-with and --unseal-with"));
+    }
+    if sealing.is_some() {
+        if let Some((key, _)) = arguments.assignments.iter().find(|(key, _)| mpss_config::is_secret(key)) {
+            return Err(Failure::usage(format!(
+                "--set {key}: other users can read a command line; add the secret with `mpss secrets set`"
+            )));
+        }
+        if old.as_ref().is_none_or(|old| old.file_keys.is_empty()) {
+            shared.set(VersionedKey::Tls.setting(), pepper());
+        }
+    }
     let mut output = Output::default();
     add_nodes(arguments, &shared, &mut output)?;
+    if let Some(sealing) = sealing {
+        let text = output.private.remove(&format!("nodes/{SECRETS_FILE}")).expect("production mode has secrets");
+        output.sealed = Some(sealing.seal(&zeroize::Zeroizing::new(text))?);
+    }
     add_certificates(arguments, province, old, &mut output)?;
     let console = output.nodes[0].console_url();
     if arguments.development {
@@ -235,6 +263,7 @@ fn shared_settings(
             file.set(key, pepper());
         }
     }
+    file.set_commands(&arguments.commands);
     if let Some(first) = arguments.port.or(old.is_none().then_some(DEFAULT_PORT)) {
         // Development mode has no listeners for SPs, staff and metrics.
         let count = if arguments.development { 4 } else { LISTENERS.len() };
@@ -318,11 +347,13 @@ fn add_nodes(arguments: &InitArguments, shared: &SettingsFile, output: &mut Outp
             output.private.insert(path.clone(), file.to_toml(&heading));
         } else {
             let (secrets, others) = file.split_secrets();
-            let warning = format!("The secrets of all nodes of province {province}. Keep a copy off the nodes.");
-            output.private.insert(format!("nodes/{SECRETS_FILE}"), secrets.to_toml(&warning));
-            output
-                .public
-                .insert(path.clone(), others.to_toml(&format!("{heading}\nSecrets belong in {SECRETS_FILE}.")));
+            output.private.insert(format!("nodes/{SECRETS_FILE}"), secrets.to_toml(&secrets_heading(province)));
+            let advice = if settings.secrets.command.is_empty() {
+                format!("Secrets belong in {SECRETS_FILE}.")
+            } else {
+                "Add secrets with `mpss secrets set`.".to_owned()
+            };
+            output.public.insert(path.clone(), others.to_toml(&format!("{heading}\n{advice}")));
         }
         output.nodes.push(NewNode { host, path, settings });
     }
@@ -355,6 +386,7 @@ fn add_certificates(
     old: Option<NodesDir>,
     output: &mut Output,
 ) -> Result<(), Failure> {
+    let file_keys = FileKeys::of(&output.nodes[0].settings);
     let (key, mut files) = match old {
         Some(old) => (old.key, old.tls),
         None => (ProvinceKey::generate(province)?, BTreeMap::new()),
@@ -365,7 +397,7 @@ fn add_certificates(
     files.insert(format!("{province}.pem"), key.anchor(now())?.to_pem());
     if !arguments.development {
         let ca = match arguments.from.as_ref().map(|from| from.join(SERVER_CA_FILE)) {
-            Some(path) if path.exists() => read(&path, ServerCa::from_pem)?,
+            Some(path) if path.exists() => read(&path, |text| ServerCa::from_pem(&file_keys.decrypt(text)?))?,
             Some(path) => {
                 output.notes.push(format!("There is no {}, so callers must trust the new {CA_FILE}.", path.display()));
                 ServerCa::generate(province, now())?
@@ -380,13 +412,14 @@ fn add_certificates(
         let bundle = ca.bundle(&key, now())?;
         files.insert(SERVER_FILE.to_owned(), ca.issue(&names, now())?.to_string());
         files.insert(CA_FILE.to_owned(), bundle.clone());
-        output.private.insert(SERVER_CA_FILE.to_owned(), ca.to_pem().to_string());
+        output.private.insert(SERVER_CA_FILE.to_owned(), file_keys.encrypt(&ca.to_pem())?.to_string());
         output.public.insert(format!("prometheus/{CA_FILE}"), bundle.clone());
         output.public.insert(CA_FILE.to_owned(), bundle);
     }
     for (name, text) in files {
         let kind = if text.contains("PRIVATE KEY") { &mut output.private } else { &mut output.public };
-        kind.insert(format!("{}/{name}", tls_dir(arguments)), text);
+        let text = file_keys.encrypt(&text).map_err(|error| error.in_file(Path::new(&name)))?;
+        kind.insert(format!("{}/{name}", tls_dir(arguments)), text.to_string());
     }
     Ok(())
 }

@@ -8,11 +8,13 @@ use clap::Parser;
 use mpss_config::Settings;
 use mpss_tls::{Certificate, Request, Root};
 
-use crate::{Arguments, JoinSubcommand, Printer, Subcommand, ca, install, join_group};
+use crate::{Arguments, JoinSubcommand, Printer, Subcommand, ca, change_secrets, install, join_group, settings_of};
+
+mod sealed;
 
 const THREE_HOSTS: &str = "--hosts 192.0.2.1,192.0.2.2,192.0.2.3";
 
-/// A temporary directory, for which `@` stands in command lines.
+/// A temporary directory, for which `@` stands in command lines. `~` is a space within an argument.
 struct Workspace(tempfile::TempDir);
 
 impl Workspace {
@@ -25,12 +27,14 @@ impl Workspace {
     }
 
     fn try_run(&self, line: &str) -> Result<(), String> {
-        let words = line.split(' ').map(|word| word.replace('@', &format!("{}/", self.0.path().display())));
+        let words =
+            line.split(' ').map(|word| word.replace('~', " ").replace('@', &format!("{}/", self.0.path().display())));
         let arguments = Arguments::try_parse_from(std::iter::once("mpss".to_owned()).chain(words));
         let printer = &mut Printer::to(Box::new(std::io::sink()));
         let done = match arguments.map_err(|error| error.to_string())?.subcommand {
             Subcommand::Init(arguments) => super::run(&arguments, printer),
             Subcommand::Install(arguments) => install::run(&arguments, printer),
+            Subcommand::Secrets(subcommand) => change_secrets::run(&subcommand, printer),
             Subcommand::Ca(subcommand) => ca::run(&subcommand, printer),
             Subcommand::Join(JoinSubcommand::Group(arguments)) => join_group::run(&arguments, printer),
             _ => unreachable!("{line}"),
@@ -56,7 +60,7 @@ impl Workspace {
     }
 
     fn settings(&self, name: &str) -> Settings {
-        Settings::load(Some(&self.path(name)), []).expect(name)
+        settings_of(&self.path(name)).expect(name)
     }
 
     fn certificate(&self, name: &str) -> Certificate {

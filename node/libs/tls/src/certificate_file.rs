@@ -10,26 +10,28 @@ use rustls::sign::CertifiedKey;
 
 use crate::certificate::certified;
 use crate::directory::read;
-use crate::{Certificate, TlsError};
+use crate::{Certificate, FileKeys, TlsError};
 
 /// An optional file with a certificate chain and its private key.
 #[derive(Debug)]
 pub(crate) struct CertificateFile {
     path: PathBuf,
+    file_keys: FileKeys,
     pub(crate) active: ArcSwapOption<CertifiedKey>,
 }
 
 impl CertificateFile {
     /// Reads the file regardless of its dates: an expired certificate must not keep a replica from starting.
-    pub(crate) fn open(path: PathBuf) -> Result<Arc<Self>, TlsError> {
-        let file = Self { path, active: ArcSwapOption::empty() };
+    pub(crate) fn open(path: PathBuf, file_keys: &FileKeys) -> Result<Arc<Self>, TlsError> {
+        let file = Self { path, file_keys: file_keys.clone(), active: ArcSwapOption::empty() };
         file.reload(None)?;
         Ok(Arc::new(file))
     }
 
     /// Activates the file's contents, unless they are malformed or not valid at `now`.
     pub(crate) fn reload(&self, now: Option<i64>) -> Result<(), TlsError> {
-        self.active.store(self.path.exists().then(|| read(&self.path, |text| parse(text, now))).transpose()?);
+        let load = || read(&self.path, |text| parse(&self.file_keys.decrypt(text)?, now));
+        self.active.store(self.path.exists().then(load).transpose()?);
         Ok(())
     }
 

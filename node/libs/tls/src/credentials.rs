@@ -78,13 +78,13 @@ impl Credentials {
         let key = dir.read_key()?;
         let response = dir.read_chain(&key)?;
         let name = NodeName { province: key.province.code(), number };
-        let server = CertificateFile::open(dir.key.with_file_name("server.pem"))?;
+        let server = CertificateFile::open(dir.key.with_file_name("server.pem"), &dir.file_keys)?;
         dir.check_partner_files()?;
         let mut for_partners = BTreeMap::new();
         for &partner in &dir.partners {
             let path = dir.partner_file(partner, "client");
             if path.exists() {
-                for_partners.insert(partner, CertificateFile::open(path)?);
+                for_partners.insert(partner, CertificateFile::open(path, &dir.file_keys)?);
             }
         }
         let current = ArcSwap::from_pointee(Generation::new(

@@ -10,7 +10,7 @@ use mpss_config::Partner;
 use mpss_domain::{BankName, ProvinceId};
 use zeroize::Zeroizing;
 
-use crate::{CaChain, Certificate, ProvinceKey, RevocationList, TlsError};
+use crate::{CaChain, Certificate, FileKeys, ProvinceKey, RevocationList, TlsError};
 
 /// The TLS directory of one province.
 #[derive(Debug, Clone)]
@@ -18,6 +18,8 @@ pub struct TlsDir {
     province: ProvinceId,
     /// The partners that may have files.
     pub(crate) partners: Vec<Partner>,
+    /// The keys that encrypt the private keys.
+    pub file_keys: FileKeys,
     /// Path of `44.key`.
     pub key: PathBuf,
     /// Path of `44.chain.pem`.
@@ -31,6 +33,7 @@ impl TlsDir {
         Self {
             province,
             partners: Partner::ALL.to_vec(),
+            file_keys: FileKeys::default(),
             key: dir.join(format!("{province}.key")),
             chain: dir.join(format!("{province}.chain.pem")),
         }
@@ -41,6 +44,20 @@ impl TlsDir {
     pub fn with_banks(mut self, banks: impl Iterator<Item = BankName>) -> Self {
         self.partners.extend(banks.map(Partner::NamedBank));
         self
+    }
+
+    /// Sets the keys with which private keys are read and written.
+    #[must_use]
+    pub fn with_file_keys(self, file_keys: FileKeys) -> Self {
+        Self { file_keys, ..self }
+    }
+
+    /// Writes the province's CA key.
+    ///
+    /// # Errors
+    /// An I/O error, prefixed with the path.
+    pub fn write_key(&self, key: &ProvinceKey) -> Result<(), TlsError> {
+        write(&self.key, &self.file_keys.encrypt(&key.to_pem())?)
     }
 
     /// Returns a path such as `partners/bank.ca.pem`.
@@ -73,7 +90,7 @@ impl TlsDir {
             return Err(TlsError::new(message).in_file(&self.key));
         }
         read(&self.key, |text| match fs::metadata(&self.key).map_err(TlsError::new)?.mode() & 0o777 {
-            mode if mode & 0o077 == 0 => ProvinceKey::from_pem(self.province, text),
+            mode if mode & 0o077 == 0 => ProvinceKey::from_pem(self.province, &self.file_keys.decrypt(text)?),
             mode => Err(TlsError::new(format!("must be accessible only to its owner (mode 600, not {mode:o})"))),
         })
     }
@@ -127,9 +144,9 @@ impl TlsDir {
         former.map_or(Ok(()), |ca| write(&self.key.with_extension("former"), &ca.to_pem()))?;
         write(&self.key.with_extension("csr"), &key.request()?)?;
         write(&self.key.with_extension("pem"), &key.anchor(now)?.to_pem())?;
-        write(&self.key, &Zeroizing::new(format!("{}{}", *key.to_pem(), response.to_pem())))?;
+        write(&self.key, &Zeroizing::new(format!("{}{}", *self.file_keys.encrypt(&key.to_pem())?, response.to_pem())))?;
         write(&self.chain, &response.to_pem())?;
-        write(&self.key, &key.to_pem()).map(|()| response)
+        self.write_key(&key).map(|()| response)
     }
 
     /// Stores a revocation list in the bundle if it is newer than the installed one.
@@ -149,6 +166,17 @@ impl TlsDir {
     }
 }
 
+/// Returns the files of the TLS directory `dir` that may hold a private key, including that of a CA rotation.
+#[must_use]
+pub fn private_key_files(dir: &Path) -> Vec<PathBuf> {
+    let entries = [dir.to_owned(), dir.join("partners"), dir.join("next")].into_iter().flat_map(fs::read_dir).flatten();
+    let has_key = |name: &str| name == "server.pem" || name.ends_with(".key") || name.ends_with(".client.pem");
+    let found = entries.flatten().filter(|entry| entry.file_name().to_str().is_some_and(has_key));
+    let mut paths: Vec<PathBuf> = found.map(|entry| entry.path()).collect();
+    paths.sort();
+    paths
+}
+
 /// Reads and parses a file. Byte order marks are removed; a concatenation of files may have several.
 ///
 /// # Errors
@@ -164,7 +192,15 @@ pub fn read<T>(path: &Path, parse: impl FnOnce(&str) -> Result<T, TlsError>) -> 
 /// # Errors
 /// An I/O error, prefixed with the path.
 pub fn write(path: &Path, text: &str) -> Result<(), TlsError> {
-    replace(path, text, 0o600).map_err(|error| TlsError::new(error).in_file(path))
+    write_bytes(path, text.as_bytes())
+}
+
+/// Like [`write()`], for content that is not text.
+///
+/// # Errors
+/// An I/O error, prefixed with the path.
+pub fn write_bytes(path: &Path, bytes: &[u8]) -> Result<(), TlsError> {
+    replace(path, bytes, 0o600).map_err(|error| TlsError::new(error).in_file(path))
 }
 
 /// Like [`write()`], but with mode 644, for a file without secrets.
@@ -172,10 +208,10 @@ pub fn write(path: &Path, text: &str) -> Result<(), TlsError> {
 /// # Errors
 /// An I/O error, prefixed with the path.
 pub fn write_public(path: &Path, text: &str) -> Result<(), TlsError> {
-    replace(path, text, 0o644).map_err(|error| TlsError::new(error).in_file(path))
+    replace(path, text.as_bytes(), 0o644).map_err(|error| TlsError::new(error).in_file(path))
 }
 
-fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
+fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(dir)?;
     let unfinished = path.with_added_extension("unfinished");
@@ -186,7 +222,7 @@ fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
         std::os::unix::fs::fchown(&file, Some(fs::metadata(dir)?.uid()), None)?;
     }
     file.set_permissions(fs::Permissions::from_mode(mode))?;
-    file.write_all(text.as_bytes())?;
+    file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(&unfinished, path)?;
     File::open(dir)?.sync_all()

@@ -53,6 +53,7 @@ impl NodeTls {
         let Some(dir) = settings.tls.dir() else { return Ok(Self { development_node, ..Self::default() }) };
         let directory =
             TlsDir::new(dir, settings.node.province_id()).with_banks(settings.named_banks().map(|(name, _)| name));
+        let directory = directory.with_file_keys(mpss_tls::FileKeys::of(settings));
         let credentials = Credentials::open(directory, settings.node.number, Arc::new(TokioClock::new()))?;
         if credentials.chain().is_none() && !settings.other_provinces().is_empty() {
             tracing::warn!("other provinces will not trust this node's certificate until `mpss join nation` is run");

@@ -24,7 +24,7 @@ pub(super) struct NodeConnection {
 
 /// Loads the settings of `--config`.
 pub(super) fn load_settings(config: &Path) -> Result<Settings, Failure> {
-    Settings::load(Some(config), std::env::vars()).map_err(|error| Failure::usage(error_chain(&error)))
+    mpss_cli::settings_of(config)
 }
 
 impl NodeConnection {

@@ -1,0 +1,282 @@
+//! The commands that seal and unseal the secrets with an HSM or a key management service.
+//!
+//! Secrets pass only through pipes. No error repeats a command's output, standard error or arguments.
+//!
+//! ```text
+//!  random line, secrets.toml, digest ─▶ secrets.seal_command ─▶ secrets.sealed ─▶ secrets.command ─▶ digest ─▶ settings
+//! ```
+
+use std::io::{self, Read, Write};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+
+use mpss_config::{FILE_BYTES_MAX, SEALED_FILE, SealedSettings, Settings};
+use rustix::process::{Pid, Signal, kill_process_group};
+use sha2::{Digest, Sha256};
+use zeroize::Zeroizing;
+
+use super::secret_files::{is_root, pepper, system_users};
+use super::settings_file::{COMMAND, SEAL_COMMAND, SettingsFile};
+use super::{Failure, error_chain};
+
+/// Time for a command to close its output and exit.
+const TIMEOUT: Duration = Duration::from_secs(30);
+/// Interval between checks for the exit of a command that has closed its output.
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// The start of the last line, which has the SHA-256 of all bytes before it. A cipher such as AES-CBC detects no damage.
+const DIGEST_PREFIX: &str = "# sha256 ";
+/// The group id of `nogroup`.
+const NO_GROUP: u32 = 65_534;
+
+/// The two commands of a province.
+pub(super) struct Sealing {
+    unseal: Vec<String>,
+    seal: Vec<String>,
+    /// The user as whom root runs the commands. A user who can edit a settings file must not gain root's rights by it.
+    user: Option<u32>,
+    timeout: Duration,
+}
+
+impl Sealing {
+    /// Returns the commands that the environment or else `file` names, or `None` if the secrets are in a plain file.
+    pub(super) fn of(file: &SettingsFile, user: Option<u32>) -> Option<Self> {
+        let words = |key: &str| {
+            let variable = std::env::var(mpss_config::variable_of(key)).ok();
+            let value = variable.map(|text| mpss_config::typed_value(key, &text)).or(file.values.get(key).cloned());
+            value.and_then(|value| value.try_into::<Vec<String>>().ok()).unwrap_or_default()
+        };
+        let unseal = words(COMMAND);
+        (!unseal.is_empty()).then(|| Self { unseal, seal: words(SEAL_COMMAND), user, timeout: TIMEOUT })
+    }
+
+    /// Returns the text of the secrets.
+    ///
+    /// # Errors
+    /// A [`Failure`] with the exit code that a service manager retries.
+    pub(super) fn unseal(&self, sealed: &[u8]) -> Result<Zeroizing<String>, Failure> {
+        let output = self.run(&self.unseal, sealed);
+        let text = output.and_then(|output| verified(&output).map_err(str::to_owned));
+        text.map_err(|reason| {
+            Failure::secrets(format!(
+                "{COMMAND} ({}) {reason}. To see its messages, run it as the node's user: COMMAND < {SEALED_FILE} > /dev/null",
+                self.unseal[0]
+            ))
+        })
+    }
+
+    /// Returns the sealed form of `text`, after checking that it can be unsealed.
+    pub(super) fn seal(&self, text: &str) -> Result<Vec<u8>, Failure> {
+        let Some(program) = self.seal.first() else {
+            return Err(Failure::usage(format!("{SEAL_COMMAND} is not set; name it with --seal-with")));
+        };
+        // The random line makes each ciphertext different, even if the command has a fixed IV.
+        let salt = pepper();
+        let content = with_digest(&Zeroizing::new(format!("# {salt}\n{text}")));
+        let reason = match self.run(&self.seal, content.as_bytes()) {
+            Ok(sealed) if String::from_utf8_lossy(&sealed).contains(&salt) => "has not encrypted its input".to_owned(),
+            Ok(sealed) if self.unseal(&sealed)?.contains(&salt) => return Ok(sealed.to_vec()),
+            Ok(_) => format!("has sealed other secrets than {COMMAND} prints"),
+            Err(reason) => reason,
+        };
+        Err(Failure::secrets(format!("{SEAL_COMMAND} ({program}) {reason}; nothing was changed")))
+    }
+
+    /// Returns the output of a command, or the rest of a sentence about its failure.
+    fn run(&self, words: &[String], input: &[u8]) -> Result<Zeroizing<Vec<u8>>, String> {
+        let mut command = self.command(words);
+        // These would let the command act as the node or its operator.
+        command.env_remove("MPSS_TOKEN").env_remove("NOTIFY_SOCKET");
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).process_group(0);
+        let mut child = command.spawn().map_err(|error| format!("cannot be started: {error}"))?;
+        // The process is not awaited after a failure, because one that hangs in a driver would never end.
+        let output = exchange(&mut child, input, self.timeout).inspect_err(|_| {
+            // The group includes the children of a script.
+            let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
+        })?;
+        match child.wait().map_err(|error| format!("cannot be awaited: {error}"))? {
+            status if !status.success() => Err(format!("has failed with {status}")),
+            _ if output.is_empty() => Err("has printed nothing".to_owned()),
+            _ => Ok(output),
+        }
+    }
+
+    fn command(&self, words: &[String]) -> Command {
+        let Some(id) = self.user.filter(|id| *id != 0 && is_root()) else {
+            let mut command = Command::new(&words[0]);
+            command.args(&words[1..]);
+            return command;
+        };
+        // `Command::uid` would drop the supplementary groups, by which HSM clients often grant access.
+        let mut command = Command::new("setpriv");
+        command.arg(format!("--reuid={id}"));
+        match system_users().into_iter().find(|user| user.id == id) {
+            Some(user) => command.args([&format!("--regid={}", user.group), "--init-groups"]).env("HOME", user.home),
+            None => command.args([&format!("--regid={NO_GROUP}"), "--clear-groups"]),
+        };
+        command.args(["--no-new-privs", "--"]).args(words);
+        command
+    }
+}
+
+/// Runs `secrets.command`, and returns the complete settings.
+pub(super) fn unseal_settings(settings: SealedSettings) -> Result<Settings, Failure> {
+    let sealed = settings.sealed_file.as_deref().map(read_sealed).transpose()?.unwrap_or_default();
+    let sealing =
+        Sealing { unseal: settings.command.clone(), seal: Vec::new(), user: settings.owner, timeout: TIMEOUT };
+    settings.with_secrets(&sealing.unseal(&sealed)?).map_err(|error| Failure::usage(error_chain(&error)))
+}
+
+/// Reads `secrets.sealed`.
+pub(super) fn read_sealed(path: &Path) -> Result<Vec<u8>, Failure> {
+    std::fs::read(path).map_err(|error| {
+        let is_denied = error.kind() == io::ErrorKind::PermissionDenied;
+        let remedy = if is_denied { "; run the command as the node's user (sudo -u mpss mpss …)" } else { "" };
+        Failure::usage(format!("{}: {error}{remedy}", path.display()))
+    })
+}
+
+/// Writes `input` to `child` and reads its output, until it exits.
+fn exchange(child: &mut Child, input: &[u8], timeout: Duration) -> Result<Zeroizing<Vec<u8>>, String> {
+    let deadline = Instant::now() + timeout;
+    let late = || format!("has not ended within {timeout:?}");
+    let mut stdin = child.stdin.take().expect("the input is piped");
+    let stdout = child.stdout.take().expect("the output is piped");
+    let input = Zeroizing::new(input.to_vec());
+    // A command need not read its input.
+    std::thread::spawn(move || stdin.write_all(&input));
+    let (sender, receiver) = mpsc::channel();
+    std::thread::spawn(move || {
+        // Growing the buffer would leave copies in freed memory.
+        let mut output = Zeroizing::new(Vec::with_capacity(FILE_BYTES_MAX as usize + 1));
+        let read = stdout.take(FILE_BYTES_MAX + 1).read_to_end(&mut output);
+        let _ = sender.send(read.map(|_| output));
+    });
+    let output = receiver.recv_timeout(timeout).map_err(|_| late())?;
+    let output = output.map_err(|error| format!("cannot be read: {error}"))?;
+    if output.len() as u64 > FILE_BYTES_MAX {
+        return Err(format!("has printed more than {FILE_BYTES_MAX} bytes"));
+    }
+    while child.try_wait().map_err(|error| format!("cannot be awaited: {error}"))?.is_none() {
+        if Instant::now() >= deadline {
+            return Err(late());
+        }
+        std::thread::sleep(EXIT_POLL_INTERVAL);
+    }
+    Ok(output)
+}
+
+/// Appends the line of the digest to `text`, which ends with a line break.
+fn with_digest(text: &str) -> Zeroizing<String> {
+    Zeroizing::new([text, DIGEST_PREFIX, &hex::encode(Sha256::digest(text)), "\n"].concat())
+}
+
+/// Returns the text before the digest. Clients of key management services may add or remove the final line break.
+fn verified(output: &[u8]) -> Result<Zeroizing<String>, &'static str> {
+    let output = output.trim_ascii_end();
+    let (text, last_line) = output.split_at(output.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1));
+    let Some(digest) = last_line.strip_prefix(DIGEST_PREFIX.as_bytes()) else {
+        return Err("has printed a text that is truncated or damaged: its last line is not `# sha256 DIGEST`");
+    };
+    let is_intact = digest.eq_ignore_ascii_case(hex::encode(Sha256::digest(text)).as_bytes());
+    let text = std::str::from_utf8(text).ok().filter(|_| is_intact);
+    text.map(|text| Zeroizing::new(text.to_owned())).ok_or("has printed a damaged text: its digest differs")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+    use crate::Exit;
+
+    const SECRETS: &str = "[vault]\nkey = 'hidden'\n";
+
+    fn shell(seal: &str, unseal: &str) -> Sealing {
+        let [seal, unseal] = [seal, unseal].map(|script| ["sh", "-c", script].map(str::to_owned).to_vec());
+        Sealing { unseal, seal, user: None, timeout: TIMEOUT }
+    }
+
+    fn assert_refused<T>(result: Result<T, Failure>, reason: &str) {
+        let failure = result.map(drop).expect_err(reason);
+        assert_eq!(failure.exit, Exit::SecretsUnavailable);
+        assert!(failure.message.contains(reason) && !failure.message.contains("hidden"), "{failure}");
+    }
+
+    #[test]
+    fn output_that_is_not_the_whole_text_is_refused_and_not_shown() {
+        let sealed = shell("base64", "base64 -d").seal(SECRETS).expect("sealed");
+        for (script, reason) in [
+            ("base64 -d; exit 3", "has failed with exit status: 3"),
+            ("base64 -d >&2; echo hidden; kill -9 $$", "has failed with signal: 9"),
+            ("true", "has printed nothing"),
+            ("base64 -d | head -n 3", "truncated"),
+            ("base64 -d | head -c -9", "digest differs"),
+            ("base64 -d | tail -n +2", "digest differs"),
+            ("base64 -d | sed s/key/kez/", "digest differs"),
+            ("base64 -d | tr '[' '\\377'", "digest differs"),
+            ("base64 -d; echo \"more = 'hidden'\"", "truncated or damaged"),
+            ("yes hidden", "more than 1048576 bytes"),
+        ] {
+            assert_refused(shell("", script).unseal(&sealed), reason);
+        }
+        let missing = Sealing { unseal: vec!["/no/program".to_owned(), "--pin=hidden".to_owned()], ..shell("", "") };
+        assert_refused(missing.unseal(&sealed), "(/no/program) cannot be started");
+        for script in ["base64 -d", "base64 -d | head -c -1", "base64 -d; echo"] {
+            assert!(shell("", script).unseal(&sealed).is_ok_and(|text| text.ends_with(SECRETS)), "{script}");
+        }
+    }
+
+    #[test]
+    fn command_without_an_end_is_refused() {
+        // The output stays open in the command or in its child, or the command closes it and continues.
+        for script in ["cat; sleep 600", "cat; sleep 600 &", "cat; exec >&-; sleep 600"] {
+            let sealing = Sealing { timeout: Duration::from_millis(50), ..shell("", script) };
+            assert_refused(sealing.unseal(with_digest(SECRETS).as_bytes()), "has not ended within 50ms");
+        }
+    }
+
+    #[test]
+    fn refused_command_is_ended_with_its_children() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let pipe = dir.path().join("pipe");
+        assert!(Command::new("mkfifo").arg(&pipe).status().expect("runs").success());
+        let script = format!("exec 3> {}; sleep 600 & yes", pipe.display());
+        // The read ends when no process has the pipe open.
+        let reader = std::thread::spawn(move || std::fs::read(pipe));
+        assert_refused(shell("", &script).unseal(b""), "more than");
+        assert!(reader.join().expect("no panic").is_ok());
+    }
+
+    #[test]
+    fn secrets_that_would_stay_readable_or_be_lost_are_not_sealed() {
+        let older = format!("printf %s \"{}\"", *with_digest(SECRETS));
+        for (seal, unseal, reason) in [
+            ("cat", "cat", "has not encrypted its input"),
+            ("base64; exit 1", "base64 -d", "secrets.seal_command (sh) has failed"),
+            ("true", "base64 -d", "has printed nothing"),
+            ("base64 | head -n 1", "base64 -d", "truncated"),
+            ("base64", &older, "has sealed other secrets"),
+        ] {
+            assert_refused(shell(seal, unseal).seal(SECRETS), reason);
+        }
+        let sealing = shell("base64", "base64 -d");
+        assert_ne!(sealing.seal(SECRETS).expect("sealed")[..16], sealing.seal(SECRETS).expect("sealed")[..16]);
+    }
+
+    #[test]
+    fn root_runs_the_command_as_the_owner_of_the_settings_file() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let [config, witness] = ["node.toml", "user"].map(|name| dir.path().join(name));
+        std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o777)).expect("opened");
+        let text = format!("secrets.command = ['sh', '-c', 'id -u > {}']", witness.display());
+        std::fs::write(&config, text).expect("written");
+        // Only root can give a file away.
+        let is_given_away = is_root() && std::os::unix::fs::chown(&config, Some(54_321), None).is_ok();
+        assert_refused(crate::settings_of(&config), "has printed nothing");
+        let user = if is_given_away { 54_321 } else { rustix::process::geteuid().as_raw() };
+        assert_eq!(std::fs::read_to_string(witness).expect("it has run"), format!("{user}\n"));
+    }
+}
