@@ -20,6 +20,15 @@ settings:
 # Increase this number after changing the Secret. The pods then restart one at a time.
 secretRevision: 1
 
+# For secrets that an HSM or KMS has sealed (docs/how-to/hsm.md). These values apply to every container.
+secrets:
+  # Overrides the setting secrets.command. No word may contain a comma.
+  command: []
+  # What the command needs, in the syntax of a pod.
+  env: []
+  volumes: []
+  volumeMounts: []
+
 # The first of seven consecutive ports, as given to `mpss init --port`.
 firstPort: 8080
 

@@ -57,10 +57,10 @@ fn get_anonymously<T: DeserializeOwned>(settings: &SealedSettings, request: Requ
         mpss_tls::client_of(&format!("https://{address}"), province, &trusted, None)?
     };
     let timeout = Duration::from_millis(value(settings, "http.request_timeout_ms")?);
-    body_of(
-        client_runtime()?
-            .block_on(async { Client::with_http("health", builder).probe(&url, request, timeout).await })?,
-    )
+    // Only a node may send a probe.
+    let send =
+        async { Client::with_http("health", builder).with_attempt_timeout(timeout).send_once(&url, &request).await };
+    body_of(client_runtime()?.block_on(send)?)
 }
 
 fn value<T: std::str::FromStr>(settings: &SealedSettings, key: &str) -> Result<T, Failure> {

@@ -25,7 +25,7 @@ import time
 from pathlib import Path
 
 SUITE, MIRROR = "bookworm", os.environ.get("MPSS_DEBIAN_MIRROR", "http://deb.debian.org/debian")
-PACKAGES = "systemd,dbus,sudo,openssh-server,openssh-client,curl,ca-certificates,iproute2,adduser,procps,nano,prometheus"
+PACKAGES = "systemd,dbus,sudo,openssh-server,openssh-client,curl,ca-certificates,iproute2,adduser,procps,nano,prometheus,softhsm2,opensc"
 USER, HOME = "admin", "/home/admin"
 # The address of the bridge, and so of the servers that a test runs within `Lab.network`.
 GATEWAY = "10.255.0.1"

@@ -107,6 +107,19 @@ def test_chart_requires_three_sites_by_default():
         assert line in rendered
 
 
+def test_values_of_the_hsm_guide_reach_every_container():
+    import yaml
+
+    example = re.search(r"(?s)```text\n(secrets:.*?)```", GUIDE.with_name("hsm.md").read_text())[1]
+    options = ["--values=-", "--set=restore.from=b,quarantine.entry=1,quarantine.reason=r", "--show-only=templates/statefulset.yaml"]
+    pod = yaml.safe_load(processes.run("helm", "template", CHART, *options, stdin=example))["spec"]["template"]["spec"]
+    values, containers = yaml.safe_load(example)["secrets"], pod["initContainers"] + pod["containers"]
+    assert len(containers) == 4 and values["volumes"][0] in pod["volumes"]
+    for container in containers:
+        assert container["env"][-2:] == [{"name": "MPSS__SECRETS__COMMAND", "value": ",".join(values["command"])}, *values["env"]]
+        assert values["volumeMounts"][0] in container["volumeMounts"]
+
+
 def test_api_server_accepts_the_defaults_and_load_balancers(reader):
     exposed = ["--set=services.public.type=LoadBalancer", "--set=services.public.sourceRanges={10.0.0.0/8}"]
     for options in ([], exposed):

@@ -36,6 +36,11 @@ env:
     {{- /* Helm reads numbers as floating point, and would print 8000000 as 8e+06. */}}
     value: {{ ternary (int64 $value) $value (kindIs "float64" $value) | quote }}
   {{- end }}
+  {{- with .Values.secrets.command }}
+  - name: MPSS__SECRETS__COMMAND
+    value: {{ join "," . | quote }}
+  {{- end }}
+  {{- with .Values.secrets.env }}{{ toYaml . | nindent 2 }}{{ end }}
 {{- end }}
 
 {{- define "mpss.claim" -}}

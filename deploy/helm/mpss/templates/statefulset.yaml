@@ -74,6 +74,7 @@ spec:
           args: [install, /run/secrets/mpss, --into, /run/mpss/etc, --no-check]
           {{- include "mpss.container" . | nindent 10 }}
           volumeMounts:
+            {{- with $.Values.secrets.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
             - {name: secret, mountPath: /run/secrets/mpss, readOnly: true}
             - {name: settings, mountPath: /run/mpss}
         {{- with .Values.restore.from }}
@@ -81,6 +82,7 @@ spec:
           args: {{ concat (list "restore" "--same-group" "--from" (printf "/var/backups/mpss/%s" .)) $.Values.restore.options | toJson }}
           {{- include "mpss.container" $ | nindent 10 }}
           volumeMounts:
+            {{- with $.Values.secrets.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
             - {name: settings, mountPath: /run/mpss}
             - {name: data, mountPath: /var/lib/mpss}
             - {name: backup, mountPath: /var/backups/mpss}
@@ -90,6 +92,7 @@ spec:
           args: {{ list "quarantine" "--entry" (int64 . | toString) "--reason" (required "quarantine.reason is needed for the audit log" $.Values.quarantine.reason) | toJson }}
           {{- include "mpss.container" $ | nindent 10 }}
           volumeMounts:
+            {{- with $.Values.secrets.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
             - {name: settings, mountPath: /run/mpss}
             - {name: data, mountPath: /var/lib/mpss}
         {{- end }}
@@ -102,6 +105,7 @@ spec:
             - {name: {{ $name }}, containerPort: {{ $port }}}
             {{- end }}
           volumeMounts:
+            {{- with $.Values.secrets.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
             - {name: settings, mountPath: /run/mpss}
             - {name: data, mountPath: /var/lib/mpss}
             - {name: backup, mountPath: /var/backups/mpss}
@@ -127,6 +131,7 @@ spec:
               exec:
                 command: [/usr/bin/mpss, drain]
       volumes:
+        {{- with .Values.secrets.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: secret
           secret:
             secretName: {{ .Values.secretName | default .Release.Name }}
