@@ -21,6 +21,10 @@ use self::walk::Walk;
 
 /// Outcomes that the walks must reach for the test to be meaningful.
 const REQUIRED_COVERAGE: &[&str] = &[
+    "reference_used",
+    "amount_not_open",
+    "amount_above_price",
+    "open_amount_invalid",
     "account",
     "topped_up",
     "sp",

@@ -52,10 +52,7 @@ async fn reservation_is_an_order_that_is_captured_or_released() {
     fixture.call(INTERFACE, "releaseReservation", &released).await.success("releaseReservation", &names());
     let ended = fixture.subscriber.ended.lock().clone();
     let quantities: Vec<_> = ended.iter().map(|(_, order, quantity)| (*order, *quantity)).collect();
-    assert_eq!(
-        quantities,
-        [(id, Some(ReservedPart::Units(2))), (id, Some(ReservedPart::Units(3))), (id, None), (id, None)]
-    );
+    assert_eq!(quantities, [(id, Some(ReservedPart::Units(2))), (id, Some(ReservedPart::All)), (id, None), (id, None)]);
     assert_eq!(ended[0].0.key, ended[1].0.key, "the reference code is the id");
     assert_ne!(ended[0].0.content, ended[1].0.content);
     assert_eq!(ended[2].0, ended[3].0, "a repeated release is the same request");

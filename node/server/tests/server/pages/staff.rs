@@ -239,6 +239,7 @@ async fn merchant_submits_an_open_amount_and_finds_its_order_by_reference() {
     let product = site.node.context.replica.read(uploaded).unwrap();
     site.node.propose(Command::ReviewProduct(command::ReviewProduct { product, rejected: None, version: None })).await;
     site.node.propose(Command::PublishProduct(command::PublishProduct { product })).await;
+    site.node.open(local(1), Money::yuan(10)).await;
     let purchase = mpss_core::serving::PlaceOrder {
         amount: Some(Money::fen(123)),
         reference: Some(Box::new(REFERENCE.parse().unwrap())),
