@@ -1,150 +1,135 @@
-// The same shop in Java 17, with nothing but the JDK: it signs and checks HTTP Message Signatures (RFC 9421) by hand.
+// A shop in Java 17 that uses a generated client. The guide "Become an SP" shows how to build it.
 //
-//     mpss sandbox --webhook-url http://127.0.0.1:8000/webhooks --ready-file ready.json
-//     java Shop.java ready.json
-//
-// The JDK has no JSON; `text` is enough for this example, and no substitute for your library.
+//     java Shop ready.json MSISDN REFERENCE AMOUNT REFUND    makes one sale, and refunds a part of it
+//     java Shop ready.json                                   serves `mpss sp-conformance`
 
+import com.fasterxml.jackson.databind.*;
 import com.sun.net.httpserver.*;
+import java.io.*;
 import java.net.*;
-import java.net.http.*;
-import java.nio.file.*;
-import java.security.*;
-import java.security.spec.X509EncodedKeySpec;
-import java.time.Instant;
+import java.time.Duration;
 import java.util.*;
-import java.util.concurrent.*;
-import java.util.regex.*;
-import java.util.stream.*;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
+import java.util.concurrent.Executors;
+import org.openapitools.client.*;
+import org.openapitools.client.api.SpApi;
+import org.openapitools.client.model.*;
 
 class Shop {
-    static final HttpClient CLIENT = HttpClient.newHttpClient();
-    static final Map<String, PublicKey> PLATFORM = new HashMap<>();
-    static final Set<String> NONCES = ConcurrentHashMap.newKeySet(), DELIVERED = ConcurrentHashMap.newKeySet(),
-        CANCELLED = ConcurrentHashMap.newKeySet();
-    static String node, webhookUrl, keyId;
-    static byte[] secret;
+    static final ObjectMapper JSON = ApiClient.createDefaultObjectMapper();
+    static final Set<OrderStatus> IN_PROGRESS =
+        Set.of(OrderStatus.AWAITING_CONFIRMATION, OrderStatus.PAYING, OrderStatus.PAID, OrderStatus.DELIVERING);
+    // A real shop keeps these three in its database.
+    static final Set<String> DELIVERED = new HashSet<>();
+    static final Set<String> CANCELLED = new HashSet<>();
     static long lastEvent = 0;
+    static SpApi api;
+    static Verifier verifier;
 
     public static void main(String[] arguments) throws Exception {
-        String ready = Files.readString(Path.of(arguments[0]));
-        node = all(ready, "url").get(0);
-        webhookUrl = text(ready, "webhook_url");
-        keyId = text(ready, "key_id");
-        secret = HexFormat.of().parseHex(text(ready, "secret"));
-        List<String> names = all(ready.substring(ready.indexOf("platform_keys")), "key_id"), keys = all(ready, "public_key");
-        for (int i = 0; i < keys.size(); i++) {
-            // The X.509 encoding of an Ed25519 key has a fixed 12-byte prefix.
-            byte[] encoded = HexFormat.of().parseHex("302a300506032b6570032100" + keys.get(i));
-            PLATFORM.put(names.get(i), KeyFactory.getInstance("Ed25519").generatePublic(new X509EncodedKeySpec(encoded)));
-        }
-        URI address = URI.create(webhookUrl);
-        HttpServer server = HttpServer.create(new InetSocketAddress(address.getHost(), address.getPort()), 0);
+        JsonNode settings = JSON.readTree(new File(arguments[0]));
+        JsonNode key = settings.get("key");
+        var signer = new Signer(key.get("key_id").asText(), key.get("algorithm").asText(), key.get("secret").asText());
+        var client = new ApiClient().setRequestInterceptor(signer::sign).setReadTimeout(Duration.ofSeconds(20));
+        client.updateBaseUri(settings.get("url").asText());
+        api = new SpApi(client);
+
+        URI webhookUrl = URI.create(settings.get("webhook_url").asText());
+        verifier = new Verifier(api, webhookUrl.toString());
+        HttpServer server = HttpServer.create(new InetSocketAddress(webhookUrl.getHost(), webhookUrl.getPort()), 0);
         server.setExecutor(Executors.newCachedThreadPool());
-        server.createContext(address.getPath(), Shop::handleWebhook);
-        server.createContext("/driver", Shop::handleTask);
+        server.createContext(webhookUrl.getPath(), Shop::receiveWebhooks);
         server.start();
+        if (arguments.length == 1) {
+            server.createContext("/driver", Shop::receiveTask);
+            return;
+        }
+        try {
+            sell(settings.get("open_amount_product_id").asText(), arguments[1], arguments[2], arguments[3], arguments[4]);
+        } catch (ApiException error) {
+            System.err.println(error.getMessage());
+            System.exit(1);
+        }
+        System.exit(0);
     }
 
-    // Requests to the platform. A retry has the same idempotency key and a new signature.
+    static void sell(String product, String msisdn, String reference, String amount, String refundAmount) throws Exception {
+        var charge = new SpCreateCharge().productId(product).msisdn(msisdn).amount(amount).reference(reference);
+        SpOrder order = send(key -> api.requestCharge(key, charge));
+        // The buyer confirms by SMS, and the webhook arrives.
+        while (IN_PROGRESS.contains(order.getStatus())) order = send(key -> api.findOrder(reference, "wait=10"));
+        System.out.println("order: " + order.getReference() + " " + order.getAmount() + " " + order.getStatus());
+        if (order.getStatus() != OrderStatus.DELIVERED) return;
 
-    static String callApi(String method, String path, String body) throws Exception {
-        String id = UUID.randomUUID().toString();
+        String id = order.getOrderId();
+        SpRefund refund = send(key -> api.refundOrder(id, key, new RefundOrder().amount(refundAmount).reason("缺货")));
+        System.out.println("refund: " + refund.getAmount() + " " + refund.getStatus());
+        for (SpEvent event : readEvents())
+            if (reference.equals(event.getReference())) System.out.println("event: " + reference + " " + event.getKind());
+    }
+
+    interface Request<T> {
+        T send(String idempotencyKey) throws ApiException;
+    }
+
+    /** Repeats a request with one idempotency key until its outcome is known. A real shop stores the key first. */
+    static <T> T send(Request<T> request) throws ApiException, InterruptedException {
+        String key = UUID.randomUUID().toString();
         while (true) {
-            Map<String, String> fields = new LinkedHashMap<>();
-            fields.put("@method", method);
-            fields.put("@target-uri", node + path);
-            if (body != null) {
-                fields.put("content-type", "application/json");
-                fields.put("content-digest", digest(body.getBytes("UTF-8")));
-                fields.put("idempotency-key", id);
-            }
-            String names = fields.keySet().stream().map(name -> '"' + name + '"').collect(Collectors.joining(" ", "(", ")"));
-            String input = names + ";created=" + Instant.now().getEpochSecond() + ";keyid=\"" + keyId
-                + "\";alg=\"hmac-sha256\";nonce=\"" + UUID.randomUUID() + '"';
-            Mac mac = Mac.getInstance("HmacSHA256");
-            mac.init(new SecretKeySpec(secret, "HmacSHA256"));
-            String signature = Base64.getEncoder().encodeToString(mac.doFinal(base(fields, input).getBytes("UTF-8")));
-            var request = HttpRequest.newBuilder(URI.create(node + path)).timeout(java.time.Duration.ofSeconds(20))
-                .method(method, body == null ? HttpRequest.BodyPublishers.noBody() : HttpRequest.BodyPublishers.ofString(body))
-                .header("Signature-Input", "sp=" + input).header("Signature", "sp=:" + signature + ":");
-            fields.forEach((name, value) -> { if (!name.startsWith("@")) request.header(name, value); });
             try {
-                HttpResponse<String> response = CLIENT.send(request.build(), HttpResponse.BodyHandlers.ofString());
-                if (response.statusCode() < 300) return response.body();
-                if (!List.of(429, 503, 504).contains(response.statusCode())) throw new IllegalStateException(response.body());
-                Thread.sleep(1000 * Math.min(5, response.headers().firstValueAsLong("Retry-After").orElse(1)));
-            } catch (java.io.IOException noResponse) {
-                Thread.sleep(1000); // the outcome is unknown, so retry the same request
+                return request.send(key);
+            } catch (ApiException error) {
+                // The code is 0 if no response has arrived.
+                if (!Set.of(0, 429, 503, 504).contains(error.getCode())) throw error;
+                System.err.println("retrying: " + error.getMessage());
+                var headers = error.getResponseHeaders();
+                Thread.sleep(1000 * (headers == null ? 1 : headers.firstValueAsLong("Retry-After").orElse(1)));
             }
         }
     }
 
-    static synchronized void readEvents() throws Exception {
-        while (true) {
-            List<String> numbers = all(callApi("GET", "/v1/sp/events?after=" + lastEvent, null), "number");
-            if (numbers.isEmpty()) return;
-            lastEvent = Long.parseLong(numbers.get(numbers.size() - 1));
-        }
+    /** Returns the events since the last call. */
+    static List<SpEvent> readEvents() throws ApiException, InterruptedException {
+        var events = new ArrayList<SpEvent>();
+        while (events.addAll(send(key -> api.readEvents(lastEvent, null, null)).getEvents()))
+            lastEvent = events.get(events.size() - 1).getNumber();
+        return events;
     }
 
-    // Webhooks. Verify the signature first. A repeated webhook has no effect and gets the same result.
-
-    static void handleWebhook(HttpExchange exchange) throws java.io.IOException {
+    static void receiveWebhooks(HttpExchange exchange) throws IOException {
         byte[] body = exchange.getRequestBody().readAllBytes();
-        String json;
-        int status = 200;
         try {
-            verifyWebhook(exchange.getRequestHeaders(), body);
-            String webhooks = new String(body, "UTF-8");
-            List<String> kinds = all(webhooks, "kind"), orders = all(webhooks, "order_id");
-            json = IntStream.range(0, orders.size()).mapToObj(i -> process(kinds.get(i), orders.get(i)))
-                .collect(Collectors.joining(",", "{\"results\":[", "]}"));
-        } catch (Exception refused) {
-            status = 401;
-            json = "{}";
+            verifier.verify(exchange.getRequestHeaders()::getFirst, body);
+        } catch (Exception error) {
+            System.err.println("webhook rejected: " + error);
+            respond(exchange, 401, Map.of());
+            return;
         }
-        reply(exchange, status, json);
+        var results = JSON.readValue(body, WebhookBatch.class).getWebhooks().stream().map(Shop::process).toList();
+        respond(exchange, 200, new WebhookResults().results(results));
     }
 
-    static String process(String kind, String order) {
-        boolean cancels = kind.equals("cancel");
-        if (cancels) CANCELLED.add(order);
-        else if (!CANCELLED.contains(order)) DELIVERED.add(order); // deliver here, once per order
-        String result = cancels || DELIVERED.contains(order) ? "accepted" : "refused";
-        return "{\"order_id\":\"" + order + "\",\"result\":\"" + result + "\"}";
+    /** A repeated webhook has no effect, and gets the same result. */
+    static synchronized WebhookResult process(Webhook webhook) {
+        String order = webhook.getOrderId();
+        boolean cancels = webhook.getKind() == WebhookEvent.CANCEL;
+        boolean delivers = webhook.getKind() == WebhookEvent.DELIVER && !CANCELLED.contains(order);
+        if (cancels && CANCELLED.add(order) || delivers && DELIVERED.add(order)) {
+            // Deliver or cancel here.
+            System.out.println("webhook: " + webhook.getReference() + " " + webhook.getAmount() + " " + webhook.getKind());
+        }
+        return new WebhookResult().orderId(order).result(cancels || DELIVERED.contains(order) ? DeliveryResult.ACCEPTED : DeliveryResult.REFUSED);
     }
 
-    static void verifyWebhook(Headers headers, byte[] body) throws Exception {
-        Matcher input = Pattern.compile("([a-z0-9]+)=(\\((.*?)\\).*)").matcher(headers.getFirst("Signature-Input"));
-        if (!input.matches()) throw new SecurityException("no signature");
-        List<String> covered = List.of(input.group(3).replace("\"", "").split(" "));
-        Map<String, String> fields = new LinkedHashMap<>();
-        for (String name : covered)
-            fields.put(name, name.equals("@method") ? "POST" : name.equals("@target-uri") ? webhookUrl : headers.getFirst(name));
-        Signature verifier = Signature.getInstance("Ed25519");
-        verifier.initVerify(PLATFORM.get(parameter(input.group(2), "keyid")));
-        verifier.update(base(fields, input.group(2)).getBytes("UTF-8"));
-        String signature = headers.getFirst("Signature").replaceFirst(input.group(1) + "=:(.*):", "$1");
-        long age = Math.abs(Instant.now().getEpochSecond() - Long.parseLong(parameter(input.group(2), "created")));
-        if (!verifier.verify(Base64.getDecoder().decode(signature)) || age > 300
-            || !covered.containsAll(List.of("@method", "@target-uri", "content-type", "content-digest"))
-            || !digest(body).equals(headers.getFirst("Content-Digest")) || !NONCES.add(parameter(input.group(2), "nonce")))
-            throw new SecurityException("the signature is invalid, expired or replayed");
-    }
-
-    /** Only for `mpss sp-conformance`, which names the request to send. */
-    static void handleTask(HttpExchange exchange) throws java.io.IOException {
-        String task = new String(exchange.getRequestBody().readAllBytes(), "UTF-8");
-        reply(exchange, 202, "{}");
+    /** Only for `mpss sp-conformance`, which names the request to send. It has no authentication. */
+    static void receiveTask(HttpExchange exchange) throws IOException {
+        JsonNode task = JSON.readTree(exchange.getRequestBody());
+        respond(exchange, 202, Map.of());
+        String order = task.path("order_id").asText();
         try {
-            String order = "/v1/sp/orders/" + text(task, "order_id");
-            switch (text(task, "task")) {
-                case "charge" -> callApi("POST", "/v1/sp/charges", task.replaceFirst("\"task\":\\s*\"charge\",?|,\\s*\"task\":\\s*\"charge\"", ""));
-                case "refund" -> callApi("POST", order + "/refunds", "{\"amount\":\"" + text(task, "amount") + "\",\"reason\":\"not as described\"}");
-                case "reversal" -> callApi("POST", order + "/reversal", "{\"reason\":\"sold out\"}");
+            switch (task.get("task").asText()) {
+                case "charge" -> send(key -> api.requestCharge(key, JSON.convertValue(task, SpCreateCharge.class)));
+                case "refund" -> send(key -> api.refundOrder(order, key, new RefundOrder().amount(task.get("amount").asText()).reason("缺货")));
+                case "reversal" -> send(key -> api.reverseOrder(order, key, new SpReverseOrder().reason("缺货")));
                 case "read_events" -> readEvents();
             }
         } catch (Exception error) {
@@ -152,36 +137,12 @@ class Shop {
         }
     }
 
-    static void reply(HttpExchange exchange, int status, String json) throws java.io.IOException {
-        byte[] bytes = json.getBytes("UTF-8");
-        exchange.sendResponseHeaders(status, bytes.length);
+    static void respond(HttpExchange exchange, int status, Object body) throws IOException {
+        byte[] json = JSON.writeValueAsBytes(body);
+        exchange.getResponseHeaders().set("Content-Type", "application/json");
+        exchange.sendResponseHeaders(status, json.length);
         try (var out = exchange.getResponseBody()) {
-            out.write(bytes);
+            out.write(json);
         }
-    }
-
-    /** The signature base (RFC 9421, 2.5): one line for each component, then the parameters. */
-    static String base(Map<String, String> fields, String input) {
-        String lines = fields.entrySet().stream().map(one -> '"' + one.getKey() + "\": " + one.getValue() + "\n").collect(Collectors.joining());
-        return lines + "\"@signature-params\": " + input;
-    }
-
-    static String digest(byte[] body) throws Exception {
-        return "sha-256=:" + Base64.getEncoder().encodeToString(MessageDigest.getInstance("SHA-256").digest(body)) + ":";
-    }
-
-    static String parameter(String input, String name) {
-        Matcher found = Pattern.compile(";" + name + "=\"?([^;\"]+)").matcher(input);
-        return found.find() ? found.group(1) : "";
-    }
-
-    static String text(String json, String name) {
-        return all(json, name).stream().findFirst().orElse("");
-    }
-
-    /** Returns the value of every string or number member with this name. */
-    static List<String> all(String json, String name) {
-        Matcher found = Pattern.compile("\"" + name + "\":\\s*\"?([^\",}\\]]+)").matcher(json);
-        return found.results().map(one -> one.group(1)).toList();
     }
 }

@@ -1,7 +1,7 @@
-"""Clients generated from the OpenAPI document by openapi-python-client (PyPI) and oazapfts (npm).
+"""The client that openapi-python-client generates from the whole OpenAPI document. test_merchant_clients.py has Java and TypeScript.
 
-With each client, unchanged, a subscriber buys two lottery tickets, is refused a thousand with a named error, and gets
-half of the money back. The Python client also reads orders of every channel and status in production mode.
+With the unchanged client, a subscriber buys two lottery tickets, is refused a thousand with a named error, and gets
+half of the money back. The client also reads orders of every channel and status in production mode.
 """
 
 import concurrent.futures
@@ -9,7 +9,6 @@ import contextlib
 import datetime
 import hashlib
 import importlib
-import json
 import os
 import re
 import signal
@@ -25,27 +24,6 @@ from support.compliance import AWAY, FIRST_DAY, HOME, accept_orders, simulate
 from support.nation import PASSWORD, SERVING, Nation
 from support.processes import run
 from support.production import PUBLIC, ProductionNation
-
-JAVASCRIPT = """
-import * as api from "./api";
-
-const [url, msisdn, product_id, payment_password] = process.argv.slice(2);
-api.defaults.baseUrl = url;
-const body = { msisdn, product_id, quantity: 2, payment_password, channel: "app" as const };
-const placed = await api.placeOrder("npm-1", body);
-const refused = await api.placeOrder("npm-2", { ...body, quantity: 1000 });
-if (placed.status !== 201 || refused.status !== 422) throw new Error(JSON.stringify([placed, refused]));
-api.defaults.headers = { authorization: "Bearer dev-sp" };
-let order = placed.data;
-while (order.status !== "delivered") {
-  const seen = await api.getOrder(order.order_id, { prefer: "wait=10" });
-  if (seen.status !== 200) throw new Error(JSON.stringify(seen));
-  order = seen.data;
-}
-const refund = await api.refundOrder(order.order_id, "npm-3", { amount: "2.00", reason: "one of two" });
-if (refund.status !== 201) throw new Error(JSON.stringify(refund));
-console.log(JSON.stringify({ order: order.order_id, refused: refused.data.code, refund: refund.data.amount }));
-"""
 
 RESERVE_AMOUNT = """<s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/"
     xmlns:h="http://www.chinatelecom.com.cn/schema/ctcc/common/v2_1"
@@ -74,7 +52,7 @@ class Shop:
         self.product = nation.request_ok("POST", "/v1/products", bet)["product_id"]
         nation.request_ok("POST", f"/v1/products/{self.product}/review", {"decision": "approve"})
         nation.request_ok("POST", f"/v1/products/{self.product}/publish", {})
-        self.numbers = iter(nation.numbers_of(SERVING, 2))
+        self.numbers = iter(nation.numbers_of(SERVING, 1))
 
     def path(self, name):
         return os.path.join(self.directory, name)
@@ -128,17 +106,6 @@ def test_python_client_buys_and_refunds(shop, part):
     refund_request = models.RefundOrder(amount="2.00", reason="one of two")
     refunded = refund.sync(placed.order_id, client=client, body=refund_request, idempotency_key="pypi-3")
     expect("the refund", refunded.amount, "2.00")
-    shop.expect_final_balance(account)
-
-
-def test_typescript_client_buys_and_refunds(shop):
-    run("oazapfts", "openapi.json", "api.ts", timeout=300)
-    (shop.directory / "buy.ts").write_text(JAVASCRIPT)
-    run("esbuild", "buy.ts", "--bundle", "--format=esm", "--platform=node", "--outfile=buy.mjs")
-    msisdn, account = shop.buyer()
-    result = json.loads(run("node", "--no-warnings", "buy.mjs", shop.url, msisdn, shop.product, PASSWORD))
-    expect("the refusal's code", result["refused"], "per_payment_limit_exceeded")
-    expect("the refund", result["refund"], "2.00")
     shop.expect_final_balance(account)
 
 

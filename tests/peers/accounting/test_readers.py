@@ -102,7 +102,7 @@ def generate_csv_files(demo):
     demo.set_clock(D2)
     here.wait_checked(D1)
 
-    document = here.request_ok("GET /openapi.json")
+    document = here.request_ok("GET /openapi.json?audience=all")
     reports = next(one["schema"]["enum"] for one in document["paths"]["/v1/reports/{name}"]["get"]["parameters"] if one["name"] == "name")
     paths = {
         "/v1/reconciliations/{counterparty}/lines": [f"/v1/reconciliations/{one}/lines?day={D}" for one in ("bank", f"sp:{sp}", "province:51", "agent:007")],

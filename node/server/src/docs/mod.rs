@@ -11,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use mpss_config::ListenSettings;
 use mpss_domain::Refusal;
 use mpss_http::ErrorCode;
+use mpss_http::validation::field;
 use pulldown_cmark::html::push_html;
 use pulldown_cmark::{Options, Parser};
 use serde::Deserialize;
@@ -20,6 +21,7 @@ mod credential;
 mod reference;
 
 use mpss_api::access::{Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use reference::{Operation, Section};
 
@@ -27,9 +29,17 @@ use mpss_api::html::html;
 
 const GUIDE: &str = include_str!("../../../../docs/tutorials/merchant.md");
 const GUIDE_ZH: &str = include_str!("../../../../docs/zh/merchant.md");
-const SHOP_PY: &str = include_str!("../../../../docs/examples/shop.py");
-const SHOP_JAVA: &str = include_str!("../../../../docs/examples/Shop.java");
 const SIGN_SH: &str = include_str!("../../../../docs/examples/sign.sh");
+/// The programs to which the guide links, by file name.
+const EXAMPLES: [(&str, &str); 7] = [
+    ("Shop.java", include_str!("../../../../docs/examples/Shop.java")),
+    ("Signer.java", include_str!("../../../../docs/examples/Signer.java")),
+    ("Verifier.java", include_str!("../../../../docs/examples/Verifier.java")),
+    ("shop.ts", include_str!("../../../../docs/examples/shop.ts")),
+    ("signer.ts", include_str!("../../../../docs/examples/signer.ts")),
+    ("verifier.ts", include_str!("../../../../docs/examples/verifier.ts")),
+    ("shop.py", include_str!("../../../../docs/examples/shop.py")),
+];
 /// Example programs are served as plain text, so that browsers display them.
 const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 
@@ -42,8 +52,7 @@ pub(super) fn routes() -> Vec<Route> {
         route!(errors, DocsRead),
         route!(become_an_sp, DocsRead),
         route!(become_an_sp_zh, DocsRead),
-        route!(shop_py, DocsRead),
-        route!(shop_java, DocsRead),
+        route!(example, DocsRead),
     ]
 }
 
@@ -109,7 +118,6 @@ struct Errors<'a> {
 struct Guide<'a> {
     sidebar: Sidebar<'a>,
     text: &'a str,
-    programs: [(&'static str, &'static str); 2],
 }
 
 /// One row of the error code table.
@@ -157,13 +165,13 @@ fn build_pages(document: &[u8]) -> Pages {
         zh: refusal.zh,
     });
     let guide_zh =
-        GUIDE_ZH.replace("(../examples/", "(/docs/").replace("../tutorials/merchant.md", "/docs/become-an-sp");
+        GUIDE_ZH.replace("(../examples/", "(/docs/examples/").replace("../tutorials/merchant.md", "/docs/become-an-sp");
     Pages {
         intro: markdown(document["info"]["description"].as_str().unwrap_or_default()),
         sections: reference::sections(&document),
         errors: http_errors.chain(refusals).collect(),
         // The guide links to files in the source tree, which are served under `/docs`.
-        guide: markdown(&GUIDE.replace("(../examples/", "(/docs/")),
+        guide: markdown(&GUIDE.replace("(../examples/", "(/docs/examples/")),
         guide_zh: format!("<div lang=\"zh-CN\">{}</div>", markdown(&guide_zh)),
     }
 }
@@ -251,16 +259,15 @@ pub(crate) async fn errors(State(api): State<ApiState>) -> Response {
 
 /// Guide for SPs.
 ///
-/// Covers the integration from the first webhook to the conformance report.
+/// Covers the integration from the OpenAPI document to the conformance report.
 #[utoipa::path(
     get, path = "/docs/become-an-sp", tag = "operation", operation_id = "docs_become_an_sp",
     responses((status = 200, description = "HTML page", body = String, content_type = "text/html")),
 )]
 pub(crate) async fn become_an_sp(State(api): State<ApiState>) -> Response {
     let pages = pages(&api.document);
-    let programs = [("shop.py", SHOP_PY), ("Shop.java", SHOP_JAVA)];
     let sidebar = Sidebar { sections: &pages.sections, ..Sidebar::default() };
-    html(&Guide { sidebar, text: &pages.guide, programs })
+    html(&Guide { sidebar, text: &pages.guide })
 }
 
 /// Guide for SPs, in Chinese.
@@ -270,25 +277,19 @@ pub(crate) async fn become_an_sp(State(api): State<ApiState>) -> Response {
 )]
 pub(crate) async fn become_an_sp_zh(State(api): State<ApiState>) -> Response {
     let pages = pages(&api.document);
-    let programs = [("shop.py", SHOP_PY), ("Shop.java", SHOP_JAVA)];
     let sidebar = Sidebar { sections: &pages.sections, ..Sidebar::default() };
-    html(&Guide { sidebar, text: &pages.guide_zh, programs })
+    html(&Guide { sidebar, text: &pages.guide_zh })
 }
 
-/// Example of an SP in Python.
+/// Example program of the guide for SPs.
 #[utoipa::path(
-    get, path = "/docs/shop.py", tag = "operation", operation_id = "docs_shop_py",
-    responses((status = 200, description = "The source code", body = String, content_type = "text/plain")),
+    get, path = "/docs/examples/{name}", tag = "operation", operation_id = "docs_example",
+    params((
+        "name" = String, Path, description = "The file", example = "Shop.java",
+        pattern = "^((Shop|Signer|Verifier)[.]java|(shop|signer|verifier)[.]ts|shop[.]py)$",
+    )),
+    responses((status = 200, description = "The source code", body = String, content_type = "text/plain"), (status = 400)),
 )]
-pub(crate) async fn shop_py() -> Response {
-    ([(CONTENT_TYPE, TEXT)], SHOP_PY).into_response()
-}
-
-/// Example of an SP in Java.
-#[utoipa::path(
-    get, path = "/docs/Shop.java", tag = "operation", operation_id = "docs_shop_java",
-    responses((status = 200, description = "The source code", body = String, content_type = "text/plain")),
-)]
-pub(crate) async fn shop_java() -> Response {
-    ([(CONTENT_TYPE, TEXT)], SHOP_JAVA).into_response()
+pub(crate) async fn example(call: ApiRequest) -> HandlerResult {
+    Ok(([(CONTENT_TYPE, TEXT)], field::choice("name", call.param("name"), &EXAMPLES)?).into_response())
 }

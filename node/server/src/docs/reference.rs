@@ -56,8 +56,8 @@ pub(super) struct Field {
 
 /// The maximum depth to which nested objects are expanded.
 const DEPTH_MAX: u8 = 2;
-/// Headers common to all operations, which the introduction describes once.
-const COMMON_HEADERS: [&str; 2] = ["traceparent", "Idempotency-Key"];
+/// The header of all writes, which the introduction describes once.
+const COMMON_HEADER: &str = "Idempotency-Key";
 
 /// Returns the sections in the order of the document's tags.
 pub(super) fn sections(document: &Value) -> Vec<Section> {
@@ -83,7 +83,7 @@ pub(super) fn sections(document: &Value) -> Vec<Section> {
 fn parse_operation(document: &Value, path: Option<String>, method: &str, operation: &Value) -> Operation {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let parameters = operation["parameters"].as_array().into_iter().flatten();
-    let parameters = parameters.filter(|parameter| COMMON_HEADERS.iter().all(|known| parameter["name"] != *known));
+    let parameters = parameters.filter(|parameter| parameter["name"] != COMMON_HEADER);
     let parameters = parameters.map(|parameter| Field {
         name: text(&parameter["name"]),
         depth: 0,
@@ -160,8 +160,7 @@ fn fields(document: &Value, schema: &Value, depth: u8, found: &mut Vec<Field>) {
     if let Some(reference) = schema["$ref"].as_str() {
         return fields(document, samples::resolve(document, reference), depth, found);
     }
-    // The first of several forms is the fullest.
-    for part in schema["allOf"].as_array().into_iter().flatten().chain(schema["anyOf"].get(0)) {
+    for part in schema["allOf"].as_array().into_iter().flatten() {
         fields(document, part, depth, found);
     }
     let required = schema["required"].as_array();

@@ -1,25 +1,35 @@
 //! The OpenAPI 3.1 document. It is generated from the handlers; this module adds the headers and errors common to all
 //! operations.
 
-use axum::body::Body;
+use std::sync::OnceLock;
+
+use axum::Extension;
 use axum::extract::State;
 use axum::http::HeaderValue;
 use axum::http::header::CONTENT_TYPE;
-use axum::response::Response;
-use mpss_api::access::{Route, route};
+use axum::response::IntoResponse;
+use bytes::Bytes;
+use mpss_api::access::{Listener, Route, route};
+use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_domain::Refusal;
 use mpss_http::ErrorCode;
 use mpss_http::problem::ProblemDocument;
+use mpss_http::validation::field;
+use serde_json::json;
 use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::header::HeaderBuilder;
 use utoipa::openapi::path::{Operation, Parameter, ParameterBuilder, ParameterIn};
 use utoipa::openapi::response::{Response as OpenApiResponse, ResponseBuilder};
-use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, Schema, SchemaType, Type};
+use utoipa::openapi::schema::{ObjectBuilder, Schema, SchemaType, Type};
 use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{OpenApi as Document, Ref, RefOr, Required, Server};
 use utoipa::{OpenApi, PartialSchema, ToSchema};
 
+use self::audience::Audience;
+
+mod audience;
+mod responses;
 pub(crate) mod schemas;
 pub(crate) mod webhooks;
 
@@ -35,7 +45,8 @@ pub(super) fn routes() -> Vec<Route> {
 Amounts are decimal strings in yuan with two decimals, never numbers. Times are RFC 3339. Provinces are two-digit GB/T 2260 codes. \
 Subscriber numbers have 11 digits; the prefixes `+86`, `86` and `tel:` are removed. Unknown fields are refused.\n\n\
 A write requires an `Idempotency-Key` if it lists that header, as nearly all do: the same key with the same content replays the first response, with `Idempotent-Replayed: true`; \
-with other content it is refused as `duplicate_request`. Subscribers may send requests to any node of any province.\n\n\
+with other content it is refused as `duplicate_request`. Subscribers may send requests to any node of any province. \
+Any request may have a `traceparent` header (W3C Trace Context).\n\n\
 `x-mpss-listener` names the listeners at which an operation is served, and `x-mpss-permission` its permissions in the table that `mpss permissions` prints. \
 In development mode one listener serves all operations and accepts the built-in tokens.\n\n\
 Errors are `application/problem+json` (RFC 9457) with a stable `code` and `number`: 400 malformed, 404 not found, 422 refused by a business rule, \
@@ -49,6 +60,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "catalogue", description = "SPs (service providers), their products, and purchase visibility"),
         (name = "orders", description = "Purchases, reversals and refunds, in the serving province"),
         (name = "sp", description = "Direct SP interface, signed (RFC 9421), and the platform's public keys"),
+        (name = "webhooks", description = "Requests that the platform sends to an SP's webhook URL, signed (RFC 9421)"),
         (name = "awards", description = "Prizes for bets (派奖): prize pools, awards, batch files"),
         (name = "transfers", description = "Transfers between subscribers (手机转账)"),
         (name = "corporate", description = "Corporate pay (集团代付): customers, payer accounts, members, phone bills and collections"),
@@ -90,11 +102,6 @@ const BEARER: &str = "`Authorization: Bearer` with a session or a token. A chann
      `mpss-session`. Staff give their reason as `mpss-reason` and their work order as `mpss-work-order`. With a reason, `mpss-unmask: true` \
      asks for one response with full numbers.";
 
-/// Returns the `traceparent` header, which any request may carry.
-fn traceparent() -> Parameter {
-    header_parameter("traceparent", "Trace context (W3C); forwarded between provinces", Required::False)
-}
-
 fn header_parameter(name: &str, description: &str, required: Required) -> Parameter {
     let text = ObjectBuilder::new().schema_type(SchemaType::new(Type::String));
     let text = if name == "Idempotency-Key" {
@@ -127,7 +134,7 @@ pub(crate) fn complete(document: &mut Document) {
     document.servers = Some(vec![Server::new("/")]);
     webhooks::describe(document);
     let components = document.components.get_or_insert_default();
-    components.schemas.insert(ProblemDocument::name().into_owned(), open_to_newer_codes(ProblemDocument::schema()));
+    components.schemas.insert(ProblemDocument::name().into_owned(), with_known_codes(ProblemDocument::schema()));
     components.schemas.insert("ErrorCode".to_owned(), error_codes());
     for ((name, description), header) in [(SP_SIGNATURE, "Signature"), (SHARED_KEY, "mpss-signature")] {
         let key = ApiKeyValue::with_description(header, description);
@@ -136,6 +143,7 @@ pub(crate) fn complete(document: &mut Document) {
     let bearer = HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some(BEARER)).build();
     components.security_schemes.insert("bearer".to_owned(), SecurityScheme::Http(bearer).into());
     schemas::resolve_values(document);
+    responses::simplify(document);
 }
 
 /// Returns the schema of all current error codes.
@@ -148,16 +156,14 @@ fn error_codes() -> RefOr<Schema> {
     schema.build().into()
 }
 
-/// Allows unknown values of a problem's `code`, so that generated clients accept codes that are added later.
-fn open_to_newer_codes(mut problem: RefOr<Schema>) -> RefOr<Schema> {
+/// Links a problem's `code` to the current codes. The field stays a string, so that generated clients accept codes that
+/// are added later.
+fn with_known_codes(mut problem: RefOr<Schema>) -> RefOr<Schema> {
     if let RefOr::T(Schema::Object(object)) = &mut problem
-        && let Some(RefOr::T(Schema::Object(code))) = object.properties.get("code")
+        && let Some(RefOr::T(Schema::Object(code))) = object.properties.get_mut("code")
     {
-        let any = AnyOfBuilder::new()
-            .description(code.description.clone())
-            .item(Ref::from_schema_name("ErrorCode"))
-            .item(ObjectBuilder::new().schema_type(SchemaType::new(Type::String)));
-        object.properties.insert("code".to_owned(), any.into());
+        let known = json!({ "$ref": Ref::from_schema_name("ErrorCode").ref_location });
+        code.extensions.get_or_insert_default().insert("x-mpss-known-values".to_owned(), known);
     }
     problem
 }
@@ -167,13 +173,15 @@ fn complete_one(operation: &mut Operation, path: &str, changes: bool) {
     problem(operation, "403", "The caller lacks the permission", false);
     if !path.starts_with("/v1/") {
         // Health checks and documentation have no idempotency key and no business refusals.
+        if operation.responses.responses.contains_key("400") {
+            problem(operation, "400", "Malformed request; `field` names the invalid parameter", false);
+        }
         problem(operation, "503", "Temporarily unavailable; the request was not applied", true);
         problem(operation, "500", "Internal error", false);
         return;
     }
-    let parameters = operation.parameters.get_or_insert_default();
-    parameters.push(RefOr::T(traceparent()));
     if changes {
+        let parameters = operation.parameters.get_or_insert_default();
         let key = "Idempotency key: the same key with the same content gets the same response";
         // An operation that derives its key from the body declares the header itself.
         let is_key = |parameter: &RefOr<Parameter>| matches!(parameter, RefOr::T(own) if own.name == "Idempotency-Key");
@@ -241,13 +249,38 @@ fn response_header(response: &mut OpenApiResponse, name: &str, description: &str
     response.headers.insert(name.to_owned(), header.into());
 }
 
-/// Get this document.
+/// Get the OpenAPI document.
+///
+/// By default it has the operations of the listener that serves it, and at the SP listener those of merchants. In
+/// development mode it has all.
 #[utoipa::path(
     get, path = "/openapi.json", tag = "operation", operation_id = "openapi",
-    responses((status = 200, description = "This document", body = Object, content_type = "application/json")),
+    params((
+        "audience" = Option<String>, Query, pattern = "^(merchant|partner|public|operator|all)$", example = "merchant",
+        description = "The callers whose operations the document has: `merchant`, `partner`, `public`, `operator` or `all`",
+    )),
+    responses((status = 200, description = "The document", body = Object, content_type = "application/json"), (status = 400)),
 )]
-pub(crate) async fn show(State(api): State<ApiState>) -> Response {
-    let mut response = Response::new(Body::from(api.document.clone()));
-    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    response
+pub(crate) async fn show(
+    State(api): State<ApiState>,
+    listener: Option<Extension<Listener>>,
+    call: ApiRequest,
+) -> HandlerResult {
+    // The whole document is the same for all nodes of a process.
+    static EXTRACTS: [OnceLock<Bytes>; Audience::NAMES.len()] = [const { OnceLock::new() }; Audience::NAMES.len()];
+
+    let audience = match (call.query(&["audience"])?.get("audience"), listener) {
+        (Some(name), _) => field::choice("audience", name, &Audience::NAMES)?,
+        (None, Some(Extension(listener))) if !api.context.settings.auth.is_development() => Audience::of(listener),
+        (None, _) => Audience::All,
+    };
+    let extract = || {
+        let whole = serde_json::from_slice(&api.document).expect("the document is JSON");
+        Bytes::from(audience.extract(whole).to_string())
+    };
+    let document = match audience {
+        Audience::All => &api.document,
+        _ => EXTRACTS[audience as usize].get_or_init(extract),
+    };
+    Ok(([(CONTENT_TYPE, HeaderValue::from_static("application/json"))], document.clone()).into_response())
 }

@@ -99,6 +99,13 @@ impl Formats {
                         RefOr::Ref(reference) => one.description = take_description(reference),
                         RefOr::T(_) => {}
                     }
+                } else {
+                    // OpenAPI Generator turns a described reference into a type that it does not define.
+                    for alternative in &mut one.items {
+                        if let RefOr::Ref(reference) = alternative {
+                            reference.description.clear();
+                        }
+                    }
                 }
             }
             RefOr::T(Schema::AllOf(all)) => all.items.iter_mut().for_each(resolve),

@@ -174,6 +174,7 @@ fn print_instructions(data: &TestData, url: &str, webhook_url: &str, cluster: &D
         ("keyid (hmac-sha256)", &data.key_id),
         ("secret, hex", &data.secret),
         ("product, 1.00 yuan", &data.product),
+        ("product, open amount", &data.open_amount_product),
         ("simulated SP", &cluster.sp_url()),
         ("custody bank", &cluster.simulators()["custody"]),
         ("clock and nodes", &cluster.simulators()["clock"]),

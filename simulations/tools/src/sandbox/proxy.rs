@@ -56,7 +56,11 @@ impl Nodes {
 
     /// Sends a request to the node that responded last, and fails over if the connection is refused.
     async fn send(&self, parts: &Parts, body: &Bytes) -> Result<BufferedResponse, Problem> {
-        let target = parts.uri.path_and_query().map_or("/", |target| target.as_str());
+        let target = match parts.uri.path_and_query().map_or("/", |target| target.as_str()) {
+            // The sandbox stands for the SP listener, but a node in development mode describes all listeners.
+            "/openapi.json" => "/openapi.json?audience=merchant",
+            target => target,
+        };
         let headers = forwarded_headers(&parts.headers);
         for _ in 0..self.urls.len() {
             let index = self.last.load(Ordering::Relaxed) % self.urls.len();

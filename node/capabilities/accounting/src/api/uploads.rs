@@ -45,16 +45,16 @@ pub(super) fn day_of(text: &str) -> Result<BusinessDay, Problem> {
     text.parse().map_err(|_| Problem::field(ErrorCode::InvalidTime, "day", "a day is written as 2026-11-23"))
 }
 
-/// The body of a 200 response.
+/// The import, with `run_id`, or the result of a check, with `lines`.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 #[schema(as = ReconciliationFileResult)]
 enum UploadResponse {
     Repeated(FileImportResponse),
-    Checked(FileCheckResponse),
+    Checked(#[schema(inline)] FileCheckResponse),
 }
 
-/// The body of a 202 response.
+/// The import, with `run_id`, or the request for its approval, with `approval_id`.
 #[derive(Debug, Serialize, ToSchema)]
 #[serde(untagged)]
 #[schema(as = ReconciliationFileAccepted)]

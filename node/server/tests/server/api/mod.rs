@@ -37,6 +37,7 @@ mod credentials;
 mod development_mode;
 mod forwarding;
 mod fuzz;
+mod generated_clients;
 mod guessing;
 mod guides;
 mod lost_records;

@@ -134,6 +134,10 @@ async fn handle(api: &ApiState, listener: Option<Listener>, request: Request, ne
         mpss_http::drain::check_open(&api.context)?;
     }
 
+    // Each listener has its own OpenAPI document.
+    if let Some(listener) = listener.filter(|_| operation.permissions[0] == Permission::DocsRead) {
+        parts.extensions.insert(listener);
+    }
     if operation.body != OwnBodyLimits::default() {
         parts.extensions.insert(operation.body);
     }
