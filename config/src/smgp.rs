@@ -9,6 +9,7 @@ use crate::key::{Key, Kind};
 pub(crate) const KEYS: &[Key] = &[
     Key { path: "smgp.address", kind: Kind::PartnerAddressOrEmpty },
     Key { path: "smgp.client_id", kind: Kind::AnyText },
+    Key { path: "smgp.pads_client_id", kind: Kind::Boolean },
     Key { path: "smgp.secret", kind: Kind::SecretText },
     Key { path: "smgp.accepts_any_authenticator", kind: Kind::Boolean },
     Key { path: "smgp.service_id", kind: Kind::AnyText },
@@ -25,6 +26,8 @@ pub struct SmgpSettings {
     pub address: String,
     /// The `ClientID` for logging in: up to 8 ASCII characters.
     pub client_id: String,
+    /// Whether the login's authenticator covers the zero bytes that fill a short `ClientID` to 8.
+    pub pads_client_id: bool,
     /// The secret with which both ends authenticate: up to 15 ASCII characters.
     pub secret: String,
     /// Whether a gateway without TLS is trusted although its `AuthenticatorServer` is wrong.
@@ -60,6 +63,12 @@ impl SmgpSettings {
     #[must_use]
     pub const fn is_used(&self) -> bool {
         !self.address.is_empty()
+    }
+
+    /// Returns the `ClientID` as the login's authenticator covers it.
+    #[must_use]
+    pub fn hashed_client_id(&self) -> String {
+        if self.pads_client_id { format!("{:\0<8}", self.client_id) } else { self.client_id.clone() }
     }
 
     /// Returns `true` if only the gateway's `AuthenticatorServer` can show that it is genuine.

@@ -149,6 +149,10 @@ fn smgp_requires_credentials_that_fit_and_excludes_other_transports() {
     assert!(gateway.needs_authenticator());
     gateway.accepts_any_authenticator = true;
     assert!(!gateway.needs_authenticator());
+    gateway.client_id = "100".into();
+    assert_eq!(gateway.hashed_client_id(), "100");
+    gateway.pads_client_id = true;
+    assert_eq!(gateway.hashed_client_id(), "100\0\0\0\0\0");
     assert!(settings.has_sms_receipts() && !format!("{settings:?}").contains("smgp-secret"));
     for (more, key) in [
         ("service_id = \"elevenchars\"", "smgp.service_id"),

@@ -201,8 +201,8 @@ impl SmsCommands {
                     self.reply(sms, number, Step::Reply, SmsReply::Stale(keyword_for(&operation))).await?;
                     Verdict::Answered
                 }
-                _ if reply.replayed => self.judge_redelivery(sms, number, received_at).await?,
-                (None, Some(repetition)) => self.judge_repetition(sms, number, repetition).await?,
+                _ if reply.replayed => self.handle_redelivery(sms, number, received_at).await?,
+                (None, Some(repetition)) => self.handle_repetition(sms, number, repetition).await?,
                 (None, None) => Verdict::Complete,
             };
             if verdict == Verdict::New {

@@ -24,7 +24,7 @@ impl Inbound<'_> {
 }
 
 impl SmsCommands {
-    /// Judges the age of an SMS that the gateway received at `stamp`, by a clock that is `clock_lag_ms` behind.
+    /// Checks the age of an SMS that the gateway received at `stamp`, by a clock that is `clock_lag_ms` behind.
     #[must_use]
     pub fn received_at(&self, stamp: LogTime, clock_lag_ms: u64) -> ReceivedAt {
         let age_ms = LogTime(self.context.env.clock.real_ms()).ms_since(stamp.plus_ms(clock_lag_ms));
@@ -57,7 +57,7 @@ impl SmsCommands {
     }
 
     /// Handles an SMS whose request id was recorded as SMS `number`, with the time `first`.
-    pub(super) async fn judge_redelivery(
+    pub(super) async fn handle_redelivery(
         &self,
         sms: Inbound<'_>,
         number: u64,

@@ -36,7 +36,7 @@ enum Setting {
 
 impl SmsCommands {
     /// Handles a repetition of SMS `number`.
-    pub(super) async fn judge_repetition(
+    pub(super) async fn handle_repetition(
         &self,
         sms: Inbound<'_>,
         number: u64,

@@ -187,7 +187,7 @@ fn smsc_of(settings: &Settings, tls: &PartnerTls) -> Result<Option<SmscConnector
     if settings.smgp.is_used() {
         let options = options(&settings.smgp.address);
         let identity = smgp::link::Identity {
-            client_id: settings.smgp.client_id.clone(),
+            client_id: settings.smgp.hashed_client_id(),
             secret: settings.smgp.secret(),
             needs_authenticator: settings.smgp.needs_authenticator(),
             service_id: settings.smgp.service_id.clone(),
