@@ -87,7 +87,7 @@ impl Sealing {
     /// Returns the output of a command, or the rest of a sentence about its failure.
     fn run(&self, words: &[String], input: &[u8]) -> Result<Zeroizing<Vec<u8>>, String> {
         let mut command = self.command(words);
-        // These would let the command act as the node or its operator.
+        // These would let the command impersonate the node or its operator.
         command.env_remove("MPSS_TOKEN").env_remove("NOTIFY_SOCKET");
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).process_group(0);
         let mut child = command.spawn().map_err(|error| format!("cannot be started: {error}"))?;
