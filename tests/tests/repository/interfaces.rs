@@ -71,6 +71,16 @@ fn examples_of_partners_messages_match_their_types() {
     }
 }
 
+#[test]
+fn example_of_the_ocs_section_is_valid() {
+    let text = page("diameter");
+    let section = text.split("```toml").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");
+    let file = format!("node = {{ province = '44', number = 1, data_dir = '/d' }}{section}");
+    let pepper = ("MPSS__PASSWORD__PEPPERS__1".to_owned(), "ab".repeat(32));
+    let settings = mpss_config::Settings::parse(&file, "diameter.md", [pepper]).expect("valid settings");
+    assert!(text.contains(&format!("`{}`", settings.ocs.host_of_node(1))));
+}
+
 /// Returns the names of an enum's variants, from the error for an unknown one.
 fn variants<T: DeserializeOwned>() -> Vec<String> {
     let Err(error) = serde_json::from_value::<T>(Value::from("?")) else { panic!("`?` is a variant") };

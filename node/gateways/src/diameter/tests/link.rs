@@ -114,7 +114,7 @@ impl Fixture {
         for _ in 0..3 {
             remote.answer_next(command::DEVICE_WATCHDOG, result::SUCCESS).await;
         }
-        // After two round trips, the client has acted on the last answer.
+        // After two round trips, the client has processed the last answer.
         for _ in 0..2 {
             remote.request(command::DEVICE_WATCHDOG, application::BASE).await;
         }

@@ -66,6 +66,14 @@ async fn checklist_names_an_unpaid_merchant_and_a_token_in_its_last_two_weeks() 
 }
 
 #[tokio::test(start_paused = true)]
+async fn checklist_names_the_ocs_if_the_policy_selects_it_and_the_node_has_none() {
+    let api = TestApi::open().await;
+    assert!(!is_missing(&api, "ocs").await);
+    api.set_policy("rails.phone_bill=ocs").await;
+    assert!(is_missing(&api, "ocs").await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn published_custody_account_is_not_used_until_its_owner_states_the_same() {
     let mut api = TestApi::open().await;
     let account = |number: &str| CustodyAccount { name: "SC".into(), bank: "ICBC".into(), number: number.into() };
