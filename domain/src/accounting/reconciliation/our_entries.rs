@@ -1,6 +1,6 @@
 //! Our side of a run: a compact store for a million clearing entries, indexed by every key that a file may use.
 
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::accounting::balancing::Side;
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, Sums};
@@ -97,7 +97,8 @@ enum LookupKey<'a> {
 
 impl LookupKey<'_> {
     fn key(self, kind: ClearingKind) -> u64 {
-        let of = |tag: u64, bytes: &[u8]| xxh3_64_with_seed(bytes, tag << 8 | kind as u64);
+        // XXH3 only XORs the seed into a short input. With similar seeds, similar ids of two kinds would get one key.
+        let of = |tag: u64, bytes: &[u8]| xxh3_64_with_seed(bytes, xxh3_64(&(tag << 8 | kind as u64).to_le_bytes()));
         match self {
             Self::Id(id) => of(id.map_or(0, |id| id.letter().into()), &id.map_or(0, AnyId::bits).to_le_bytes()),
             Self::Serial(serial) => of(1, &serial.to_le_bytes()),
@@ -205,5 +206,19 @@ impl OurEntries {
                 ours.matched,
             )
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn similar_ids_of_different_kinds_have_different_keys() {
+        let key = |id: &str, kind| LookupKey::Id(Some(id.parse().expect("an id"))).key(kind);
+        assert_ne!(
+            key("C20261123010100802-44-00002", ClearingKind::Capture),
+            key("C20261123010057456-44-00002", ClearingKind::Refund)
+        );
     }
 }
