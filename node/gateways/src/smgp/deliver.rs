@@ -5,7 +5,6 @@ use mpss_domain::{LogTime, Msisdn};
 use zeroize::Zeroizing;
 
 use super::wire::{Deliver, MessageId};
-use crate::smpp::receipt::number;
 use crate::sms_link::alphabet::coding;
 use crate::sms_link::inbound_text;
 use crate::sms_link::protocol::Request;
@@ -22,7 +21,7 @@ pub(super) fn interpret(deliver: &Deliver) -> Request<MessageId> {
     if deliver.is_report {
         return Request::Delivery(id, report(deliver).map(SmscEvent::Receipt));
     }
-    let Some(from) = subscriber(&deliver.source) else { return Request::Delivery(id, None) };
+    let Some(from) = Msisdn::parse_lenient(&deliver.source) else { return Request::Delivery(id, None) };
     let bytes = content.bytes.as_slice();
     let (position, text) = if content.has_header { split_header(bytes) } else { (None, bytes) };
     // Only these two values mean the same in SMPP.
@@ -44,14 +43,10 @@ pub(super) fn interpret(deliver: &Deliver) -> Request<MessageId> {
     }
 }
 
-fn subscriber(field: &str) -> Option<Msisdn> {
-    number(field.trim(), "86")
-}
-
 /// Parses a report: an SMPP receipt whose id is ten bytes of any value, including spaces and zeros.
 fn report(deliver: &Deliver) -> Option<Receipt> {
     // Some gateways do not swap the original's source and destination.
-    let to = subscriber(&deliver.source).or_else(|| subscriber(&deliver.destination))?;
+    let to = Msisdn::parse_lenient(&deliver.source).or_else(|| Msisdn::parse_lenient(&deliver.destination))?;
     let bytes = deliver.content.bytes.as_slice();
     let labelled = bytes.split_at_checked(3).filter(|(label, _)| label.eq_ignore_ascii_case(b"id:"));
     let bytes = labelled.map_or(bytes, |(_, rest)| rest);

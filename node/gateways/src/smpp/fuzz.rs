@@ -17,8 +17,8 @@ pub fn decodes(bytes: &[u8]) -> bool {
         let Some(pdu) = frame.pdu else { continue };
         decoded = true;
         if let Some(delivery) = pdu.pdu().and_then(Delivery::of) {
-            drop(parse_event(&delivery, "86"));
-            drop(parse_segment(&delivery, "86"));
+            drop(parse_event(&delivery));
+            drop(parse_segment(&delivery));
         }
         let written = bytes_of(&pdu);
         let again = parse_frame(&mut BytesMut::from(written.as_slice()));

@@ -63,9 +63,9 @@ impl Protocol for Identity {
         if let Some(delivery) = pdu.and_then(Delivery::of) {
             let is_data = matches!(pdu, Some(Pdu::DataSm(_)));
             let response = if is_data { DataSmResp::default().into() } else { DeliverSmResp::default().into() };
-            return match parse_segment(&delivery, &self.prefix) {
+            return match parse_segment(&delivery) {
                 Some(segment) => Request::Segment(response, segment),
-                None => Request::Delivery(response, parse_event(&delivery, &self.prefix)),
+                None => Request::Delivery(response, parse_event(&delivery)),
             };
         }
         match pdu {

@@ -22,8 +22,8 @@ const INTERMEDIATE: u8 = 0b0010_0000;
 
 /// Parses a delivery. Returns `None` if it is unusable: an unsupported type, no subscriber number, or a receipt
 /// without a message id or status.
-pub(super) fn parse_event(deliver: &Delivery<'_>, prefix: &str) -> Option<SmscEvent> {
-    let from = number(deliver.source, prefix);
+pub(super) fn parse_event(deliver: &Delivery<'_>) -> Option<SmscEvent> {
+    let from = Msisdn::parse_lenient(deliver.source);
     let message = Zeroizing::new(deliver.message().1);
     let coding = deliver.coding;
     match deliver.esm_class & KIND {
@@ -33,7 +33,7 @@ pub(super) fn parse_event(deliver: &Delivery<'_>, prefix: &str) -> Option<SmscEv
         }
         0 | RECEIPT | INTERMEDIATE => {
             // Some SMSCs do not swap the original's source and destination in the receipt.
-            let to = from.or_else(|| number(deliver.destination, prefix))?;
+            let to = from.or_else(|| Msisdn::parse_lenient(deliver.destination))?;
             // Some keep the original's coding but send ASCII.
             let is_ascii = without_class(coding) == coding::UCS2 && message.iter().all(|byte| (1..0x80).contains(byte));
             // Some send undeclared UCS2, recognisable by every other byte being zero.
@@ -47,7 +47,7 @@ pub(super) fn parse_event(deliver: &Delivery<'_>, prefix: &str) -> Option<SmscEv
 }
 
 /// Parses a delivery that is a segment of a subscriber's SMS, by its header or its `sar_*` parameters.
-pub(super) fn parse_segment(deliver: &Delivery<'_>, prefix: &str) -> Option<Segment> {
+pub(super) fn parse_segment(deliver: &Delivery<'_>) -> Option<Segment> {
     if deliver.esm_class & KIND != 0 || has_receipt_tlvs(deliver) {
         return None;
     }
@@ -65,7 +65,7 @@ pub(super) fn parse_segment(deliver: &Delivery<'_>, prefix: &str) -> Option<Segm
     let (position, bytes) = deliver.message();
     let bytes = Zeroizing::new(bytes);
     let position = position.or_else(|| Position::new(reference, total, place))?;
-    let from = number(deliver.source, prefix)?;
+    let from = Msisdn::parse_lenient(deliver.source)?;
     Some(Segment { from, position, coding: deliver.coding, bytes, origin: InboundOrigin::default() })
 }
 
@@ -74,13 +74,6 @@ fn has_receipt_tlvs(deliver: &Delivery<'_>) -> bool {
     let has = |wanted: fn(&TlvValue) -> bool| deliver.tlvs.iter().filter_map(|tlv| tlv.value()).any(wanted);
     has(|value| matches!(value, TlvValue::ReceiptedMessageId(_)))
         && has(|value| matches!(value, TlvValue::MessageState(_)))
-}
-
-/// Parses a subscriber number, with or without the international prefix.
-pub(crate) fn number(text: &str, prefix: &str) -> Option<Msisdn> {
-    let national = text.strip_prefix("00").or_else(|| text.strip_prefix('+')).unwrap_or(text);
-    let bare = national.strip_prefix(prefix).filter(|rest| rest.len() == 11).unwrap_or(text);
-    bare.parse().ok()
 }
 
 /// Parses a receipt from its optional parameters, falling back to its text:
@@ -131,8 +124,8 @@ mod tests {
             .build()
     }
 
-    fn parse(deliver: &DeliverSm, prefix: &str) -> Option<SmscEvent> {
-        parse_event(&Delivery::of(&deliver.clone().into()).expect("a delivery"), prefix)
+    fn parse(deliver: &DeliverSm) -> Option<SmscEvent> {
+        parse_event(&Delivery::of(&deliver.clone().into()).expect("a delivery"))
     }
 
     #[test]
@@ -149,7 +142,7 @@ mod tests {
             ("UNKNOWN", "000", ReceiptStatus::Unknown),
         ] {
             let text = text.replace("DELIVRD", stat).replace("err:000", &format!("err:{err}"));
-            match parse(&deliver("8618900000001", 4, &text), "86") {
+            match parse(&deliver("8618900000001", 4, &text)) {
                 Some(SmscEvent::Receipt(receipt)) => {
                     assert_eq!((receipt.message.as_str(), receipt.to.number()), ("a1", 18_900_000_001));
                     assert_eq!(receipt.status, faults, "{stat}");
@@ -157,15 +150,15 @@ mod tests {
                 other => panic!("{stat}: {other:?}"),
             }
         }
-        match parse(&deliver("18900000001", 0, text), "") {
+        match parse(&deliver("18900000001", 0, text)) {
             Some(SmscEvent::InboundSms { text: inbound, .. }) => {
                 assert_eq!(inbound.as_str(), text, "an SMS that looks like a receipt")
             }
             other => panic!("{other:?}"),
         }
-        assert!(parse(&deliver("10086", 0, "YE"), "").is_none(), "from no subscriber");
-        assert!(parse(&deliver("18900000001", 4, "stat:DELIVRD"), "").is_none(), "no message id");
-        assert!(parse(&deliver("18900000001", 4, "id:a1 substat:DELIVRD"), "").is_none(), "no status");
+        assert!(parse(&deliver("10086", 0, "YE")).is_none(), "from no subscriber");
+        assert!(parse(&deliver("18900000001", 4, "stat:DELIVRD")).is_none(), "no message id");
+        assert!(parse(&deliver("18900000001", 4, "id:a1 substat:DELIVRD")).is_none(), "no status");
     }
 
     #[test]
@@ -194,7 +187,7 @@ mod tests {
             ("commas", deliver("8618900000001", 4, "id:a1,sub:001,Stat:Delivered,err:000")),
             ("undeclared UCS2", ucs2),
         ] {
-            match parse(&deliver, "86") {
+            match parse(&deliver) {
                 Some(SmscEvent::Receipt(receipt)) => {
                     let expected = ("a1", 18_900_000_001, ReceiptStatus::Delivered);
                     assert_eq!((receipt.message.as_str(), receipt.to.number(), receipt.status), expected, "{case}");
