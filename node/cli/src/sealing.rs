@@ -7,13 +7,14 @@
 //! ```
 
 use std::io::{self, Read, Write};
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use mpss_config::{FILE_BYTES_MAX, SEALED_FILE, SealedSettings, Settings};
+use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::process::{Pid, Signal, kill_process_group};
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
@@ -24,8 +25,8 @@ use super::{Failure, error_chain};
 
 /// Time for a command to close its output and exit.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// Interval between checks for the exit of a command that has closed its output.
-const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// Interval between checks of a command and its pipes.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The start of the last line, which has the SHA-256 of all bytes before it. A cipher such as AES-CBC detects no damage.
 const DIGEST_PREFIX: &str = "# sha256 ";
 /// The group id of `nogroup`.
@@ -138,34 +139,42 @@ pub(super) fn read_sealed(path: &Path) -> Result<Vec<u8>, Failure> {
     })
 }
 
-/// Writes `input` to `child` and reads its output, until it exits.
-fn exchange(child: &mut Child, input: &[u8], timeout: Duration) -> Result<Zeroizing<Vec<u8>>, String> {
+/// Writes `input` to `child` and reads its output, until it has closed that and exited.
+fn exchange(child: &mut Child, mut input: &[u8], timeout: Duration) -> Result<Zeroizing<Vec<u8>>, String> {
     let deadline = Instant::now() + timeout;
-    let late = || format!("has not ended within {timeout:?}");
-    let mut stdin = child.stdin.take().expect("the input is piped");
+    let unreadable = |error: io::Error| format!("cannot be read: {error}");
+    let stdin = child.stdin.take().expect("the input is piped");
     let stdout = child.stdout.take().expect("the output is piped");
-    let input = Zeroizing::new(input.to_vec());
-    // A command need not read its input.
-    std::thread::spawn(move || stdin.write_all(&input));
-    let (sender, receiver) = mpsc::channel();
-    std::thread::spawn(move || {
-        // Growing the buffer would leave copies in freed memory.
-        let mut output = Zeroizing::new(Vec::with_capacity(FILE_BYTES_MAX as usize + 1));
-        let read = stdout.take(FILE_BYTES_MAX + 1).read_to_end(&mut output);
-        let _ = sender.send(read.map(|_| output));
-    });
-    let output = receiver.recv_timeout(timeout).map_err(|_| late())?;
-    let output = output.map_err(|error| format!("cannot be read: {error}"))?;
-    if output.len() as u64 > FILE_BYTES_MAX {
-        return Err(format!("has printed more than {FILE_BYTES_MAX} bytes"));
+    for pipe in [stdin.as_fd(), stdout.as_fd()] {
+        fcntl_setfl(pipe, OFlags::NONBLOCK).map_err(|error| unreadable(error.into()))?;
     }
-    while child.try_wait().map_err(|error| format!("cannot be awaited: {error}"))?.is_none() {
-        if Instant::now() >= deadline {
-            return Err(late());
+    let mut stdin = Some(stdin);
+    let mut stdout = stdout.take(FILE_BYTES_MAX + 1);
+    // Growing the buffer would leave copies in freed memory.
+    let mut output = Zeroizing::new(Vec::with_capacity(FILE_BYTES_MAX as usize + 1));
+    loop {
+        match stdin.as_mut().map(|pipe| pipe.write(input)) {
+            Some(Ok(written)) if written < input.len() => input = &input[written..],
+            Some(Err(error)) if error.kind() == io::ErrorKind::WouldBlock => {}
+            // All is written, or the command does not read its input.
+            _ => stdin = None,
         }
-        std::thread::sleep(EXIT_POLL_INTERVAL);
+        let is_closed = match stdout.read_to_end(&mut output) {
+            Ok(_) => true,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => false,
+            Err(error) => return Err(unreadable(error)),
+        };
+        if output.len() as u64 > FILE_BYTES_MAX {
+            return Err(format!("has printed more than {FILE_BYTES_MAX} bytes"));
+        }
+        if is_closed && child.try_wait().map_err(unreadable)?.is_some() {
+            return Ok(output);
+        }
+        if Instant::now() >= deadline {
+            return Err(format!("has not ended within {timeout:?}"));
+        }
+        std::thread::sleep(POLL_INTERVAL);
     }
-    Ok(output)
 }
 
 /// Appends the line of the digest to `text`, which ends with a line break.
@@ -227,6 +236,13 @@ mod tests {
         for script in ["base64 -d", "base64 -d | head -c -1", "base64 -d; echo"] {
             assert!(shell("", script).unseal(&sealed).is_ok_and(|text| text.ends_with(SECRETS)), "{script}");
         }
+    }
+
+    #[test]
+    fn secrets_that_are_larger_than_a_pipe_pass_through() {
+        let sealing = shell("base64", "base64 -d");
+        let text = SECRETS.repeat(10_000);
+        assert!(sealing.seal(&text).and_then(|sealed| sealing.unseal(&sealed)).is_ok_and(|read| read.ends_with(&text)));
     }
 
     #[test]
