@@ -14,7 +14,7 @@ use crate::base::time::LogTime;
 use crate::compliance::CompliancePolicy;
 use crate::fulfilment::bills::{BillLimits, BillPolicy};
 use crate::fulfilment::lottery::awards::AwardPolicy;
-use crate::rails::ocs::RailPolicy;
+use crate::rails::policy::RailPolicy;
 use crate::sps::admission::{AdmissionPolicy, RiskGrade};
 use crate::staff::ApprovalPolicy;
 use crate::support::policy::{SecondLine, ServicePolicy};

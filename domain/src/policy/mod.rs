@@ -14,7 +14,7 @@ pub use self::keys::{KeyProblem, NationPolicy, Policies, PolicyKey, is_accountin
 pub use crate::base::policy_value::{PolicySetting, PolicyValue};
 use crate::base::quota::QuotaPolicy;
 use crate::base::time::LogTime;
-use crate::rails::ocs::RailPolicy;
+use crate::rails::policy::RailPolicy;
 
 /// Maximum number of scheduled changes that a province, or the national platform, has made itself.
 pub const SCHEDULED_MAX: usize = 8;

@@ -264,6 +264,12 @@ pub(crate) fn record_result(state: &mut State, id: CallId, response: &CallResult
             subjects::on_call_final(state, id, CallOutcome::Approved);
             rails::calls::next_call(state, id);
         }
+        // The session may be gone because an agent's duplicate, or a group that a restore has replaced, has charged it.
+        (Phase::Sent, CallResult::Declined(_))
+            if call.step == CallStep::Capture && !call.rail.profile().detects_repeats =>
+        {
+            abandon_now(state, id)
+        }
         (Phase::Sent | Phase::Unknown | Phase::Querying, CallResult::Declined(refusal)) => {
             rails::calls::finish_call(state, id, Phase::Declined(*refusal), "");
             subjects::on_call_final(state, id, CallOutcome::Failed);

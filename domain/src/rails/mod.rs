@@ -39,6 +39,7 @@ pub mod ocs;
 pub(crate) mod payment_calls;
 pub(crate) mod payment_outcomes;
 pub(crate) mod payments;
+pub mod policy;
 pub mod recharge;
 pub(crate) mod stored_value;
 pub(crate) mod subjects;

@@ -4,38 +4,17 @@
 //! credit once ([`RailProfile::detects_repeats`](crate::rails::RailProfile::detects_repeats)), and its daily file
 //! decides the calls without a response.
 
-use serde::{Deserialize, Serialize};
-
 use crate::accounting::balancing::DoubtOutcome;
 use crate::base::ids::{AccountId, CallId, PaymentId, RailName};
-use crate::base::policy_section::{policy_choice, policy_section};
 use crate::base::time::LogTime;
 use crate::orders::payment::PaymentStatus;
 use crate::rails::call::{Call, CallStep};
 use crate::rails::funding::FundingSource;
+use crate::rails::policy::ChargingSystem;
 use crate::state::State;
 
 /// Maximum time between the last moment for a capture and the end of its grant, in ms. The capture needs it to arrive.
 const CAPTURE_MARGIN_MS: u64 = 10_000;
-
-/// The system that charges the phone bill.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ChargingSystem {
-    /// The ISMP, by JSON calls.
-    Ismp,
-    /// The OCS, by Diameter.
-    Ocs,
-}
-
-policy_choice!(ChargingSystem { Ismp = "ismp", Ocs = "ocs" });
-
-policy_section! {
-    /// The choice of payment rails.
-    pub struct RailPolicy {
-        /// The system that charges the phone bill for new payments. A payment and its refunds stay with the system at which it began.
-        phone_bill: ChargingSystem = ChargingSystem::Ismp,
-    }
-}
 
 impl State {
     /// Returns the rail of new payments from a phone bill, and of new prizes and withdrawals to one.

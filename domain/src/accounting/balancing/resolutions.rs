@@ -15,7 +15,7 @@ use crate::accounting::reconciliation::Class;
 use crate::accounting::{events, posting};
 use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::withdrawal::{self, WithdrawalStatus};
-use crate::base::ids::{AccountId, AdjustmentId, IssuedId, SpId, WithdrawalId};
+use crate::base::ids::{AccountId, AdjustmentId, IssuedId, RailName, SpId, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
@@ -60,6 +60,13 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
     }
     let case = row.case.as_deref();
     let is_doubt = row.class == Class::InDoubt && !row.is_booked();
+    // A refund waits while such a capture is in doubt, and would be paid once the item is closed.
+    let is_undecided_capture = is_doubt
+        && row.doubt_outcome == DoubtOutcome::Unknown
+        && case.is_some_and(|case| case.call.step == CallStep::Capture && !case.call.rail.profile().detects_repeats);
+    if is_undecided_capture {
+        return None;
+    }
     // The calls of corporate pay have no account, so no resolution for a subscriber's money applies to them.
     if case.is_some_and(|case| case.subject.is_corporate()) && row.class != Class::FeeDiffers {
         match resolution {
@@ -78,6 +85,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
             CallStep::Void | CallStep::Refund => is_undone || related::is_unexecuted(state, row),
             _ if row.class == Class::Chargeback => chargebacks::is_owed_to_subscriber(state, row),
             CallStep::Debit | CallStep::Capture => row.class != Class::InDoubt,
+            CallStep::Hold => is_charged_after_release(state, &case.call),
             _ => false,
         };
         row.class != Class::FeeDiffers
@@ -126,6 +134,11 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
         Resolution::Explain if row.item == Money::ZERO => Some(Move::Nothing),
         _ => None,
     }
+}
+
+/// Returns `true` if a line about `hold` is a charge of a session at the OCS that we have released.
+fn is_charged_after_release(state: &State, hold: &Call) -> bool {
+    hold.rail == RailName::Ocs && state.calls_about(hold.subject).any(|call| call.step.cancels_authorization())
 }
 
 /// Returns `true` if a prize counts as paid only because of the unexecuted credit that `row` concerns.
@@ -220,7 +233,7 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
     move_item(state, id, &row, effect, amount);
     let Some(case) = row.case.as_deref() else { return };
     let call = &case.call;
-    if matches!(effect, Move::Refund | Move::PayAgain) && call.phase == Phase::Approved && !call.step.is_debit() {
+    if matches!(effect, Move::Refund | Move::PayAgain) && call.phase == Phase::Approved && call.step.is_credit() {
         refunds::retract(state, case, row.order, id, amount);
     }
     match (effect, case.subject) {
@@ -263,7 +276,7 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
         (Move::Book, Subject::Payment(_)) => events::call_charged(state, call),
         (Move::PayAgain, Subject::Award(award)) => credit::requeue_prize(state, award),
         (Move::Refund, _) => {
-            let mut original = if case.call.step.is_debit() { Some(call.as_original()) } else { call.original.clone() };
+            let mut original = if call.step.is_credit() { call.original.clone() } else { Some(call.as_original()) };
             if let Some((original, theirs)) =
                 original.as_mut().zip(row.theirs.as_ref()).filter(|(original, _)| original.reference.is_empty())
             {

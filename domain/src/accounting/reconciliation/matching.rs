@@ -203,6 +203,12 @@ impl<'a> Matcher<'a> {
             }
             return self.store(Key::Unreadable(side.kind.clone(), side.our_id.clone(), side.their_id.clone()), side);
         };
+        let kind = self
+            .run
+            .counterparty
+            .synonym_of(kind)
+            .filter(|other| self.ours.find(*other, line).is_some())
+            .unwrap_or(kind);
         // The casts are safe: a readable line's amount and fee are at most `LINE_FEN_MAX`.
         let amount = Money::fen(line.amount_fen as i64);
         let unlisted = self.terms.channel_fees.as_ref().filter(|plan| !plan.itemized && line.fee_fen == 0);
@@ -384,12 +390,8 @@ impl<'a> Matcher<'a> {
                         UnmatchedLine::Doubt(row) if doubts.insert(row.id) => {
                             let is_equal = row.case.as_ref().is_some_and(|case| case.call.amount == side.amount);
                             self.findings.count(Class::InDoubt, side.amount);
-                            let password_check = if is_equal { DoubtOutcome::Done } else { DoubtOutcome::Disputed };
-                            self.findings.all.push(Finding::Doubt(
-                                row.id,
-                                password_check,
-                                Some(Box::new(side.clone())),
-                            ));
+                            let outcome = if is_equal { DoubtOutcome::Done } else { DoubtOutcome::Disputed };
+                            self.findings.all.push(Finding::Doubt(row.id, outcome, Some(Box::new(side.clone()))));
                             if is_equal {
                                 continue;
                             }

@@ -9,10 +9,12 @@ use crate::accounting::events::kind_of;
 use crate::accounting::reconciliation::queries::is_returned_elsewhere;
 use crate::accounting::reconciliation::their_line::{Finding, Findings, FoundDifference};
 use crate::accounting::reconciliation::{Class, Run, coverage};
-use crate::base::ids::{AnyId, AwardId, CallId, DifferenceId, OrderId, PaymentId};
+use crate::base::ids::{AnyId, AwardId, CallId, DifferenceId, OrderId, PaymentId, RailName};
+use crate::base::money::Money;
 use crate::base::time::BusinessDay;
 use crate::orders::{OrderEvent, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase};
+use crate::rails::ocs;
 use crate::state::State;
 
 /// The classification of a file line that has no clearing entry.
@@ -45,6 +47,9 @@ pub(super) fn classify_line<'a>(state: &'a State, run: &Run, kind: ClearingKind,
             return UnmatchedLine::Plain(if by_field_37 { Class::TheirsOnly } else { Class::UnknownOrder }, None);
         }
         (Some(call), _) if theirs.is_done() => return classify_call(state, run, kind, call),
+        (Some(call), _) if theirs.status == "open" && has_open_doubt(state, call) => {
+            return UnmatchedLine::Plain(Class::StatusDiffers, Some(AnyId::of(call.id)));
+        }
         (None, Some(id)) => classify_id(state, &run.counterparty, kind, id),
         (None, None)
             if !theirs.our_id.is_empty()
@@ -57,6 +62,13 @@ pub(super) fn classify_line<'a>(state: &'a State, run: &Run, kind: ClearingKind,
     // Both sides agree if they report our call or order as not done and we have no entry for it.
     let agreed = !theirs.is_done() && class != Class::UnknownOrder && (call.is_some() || !theirs.our_id.is_empty());
     UnmatchedLine::Plain(if agreed { Class::Matched } else { class }, id.filter(|_| class != Class::UnknownOrder))
+}
+
+/// Returns `true` if `named`, or a call that completes it, is in doubt and no file has decided it.
+fn has_open_doubt(state: &State, named: &Call) -> bool {
+    let is_named = |call: &&Call| call.id == named.id || call.original.as_ref().is_some_and(|one| one.call == named.id);
+    let mut doubts = state.calls_about(named.subject).filter(is_named).filter_map(|call| state.doubt_of(call.id));
+    doubts.any(|row| row.doubt_outcome == DoubtOutcome::Unknown)
 }
 
 fn classify_id(state: &State, party: &Counterparty, kind: ClearingKind, id: AnyId) -> Class {
@@ -92,11 +104,14 @@ fn classify_call<'a>(state: &'a State, run: &Run, kind: ClearingKind, named: &'a
     {
         return UnmatchedLine::Half(id, kind == ClearingKind::Void);
     }
+    // The OCS always names a capture by its hold.
     let follows = |call: &&Call| {
-        call.original.as_ref().is_some_and(|original| original.call == named.id) && call.phase != Phase::Approved
+        call.original.as_ref().is_some_and(|original| original.call == named.id)
+            && (call.phase != Phase::Approved || call.rail == RailName::Ocs)
     };
     let mut calls = [named].into_iter().chain(state.calls_about(named.subject).filter(follows));
-    let Some(call) = calls.find(|call| kind_of(call.step) == Some(kind)) else {
+    let kinds = [Some(kind), run.counterparty.synonym_of(kind)];
+    let Some(call) = calls.find(|call| kind_of(call.step).is_some_and(|kind| kinds.contains(&Some(kind)))) else {
         return UnmatchedLine::Plain(Class::TheirsOnly, Some(AnyId::of(named.id)));
     };
     let own_run = coverage::run_for(state, &run.counterparty, call.keys.at.business_day());
@@ -147,8 +162,53 @@ pub(super) fn pair_halves(state: &State, run: &Run, halves: Halves, findings: &m
     }
 }
 
+/// The unresolved lines of a counterparty's files that may stand for a call in doubt, with the day of their file.
+#[derive(Default)]
+struct UnclearLines {
+    unreadable: BTreeSet<BusinessDay>,
+    /// The amounts of lines that name none of our calls.
+    unknown: BTreeSet<(Money, BusinessDay)>,
+    /// The calls that a line names with another kind or an open status.
+    named: BTreeSet<CallId>,
+}
+
+impl UnclearLines {
+    fn of(state: &State, run: &Run, findings: &Findings) -> Self {
+        let mut lines = Self::default();
+        let of_other_runs = |row: &&Difference| row.counterparty == run.counterparty && row.run != Some(run.id);
+        for row in state.open_differences().filter(of_other_runs) {
+            lines.add(row.day, row.class, row.theirs.as_deref(), row.case.as_ref().map(|case| case.call.id));
+        }
+        for finding in &findings.all {
+            let Finding::Differs(found) = finding else { continue };
+            let stored = state.accounting.balancing.by_run.get(&(run.id, found.key));
+            if stored.and_then(|id| state.difference(*id)).is_none_or(|row| row.status != DifferenceStatus::Decided) {
+                lines.add(run.day, found.class, found.theirs.as_ref(), found.about.and_then(AnyId::as_id));
+            }
+        }
+        lines
+    }
+
+    fn add(&mut self, day: BusinessDay, class: Class, theirs: Option<&Side>, call: Option<CallId>) {
+        match (class, theirs, call) {
+            (Class::Unreadable, ..) => self.unreadable.extend([day]),
+            (Class::UnknownOrder | Class::TheirsOnly, Some(line), None) => self.unknown.extend([(line.amount, day)]),
+            (Class::TheirsOnly | Class::StatusDiffers, Some(_), Some(call)) => self.named.extend([call]),
+            _ => {}
+        }
+    }
+
+    /// Returns `true` if a line in the files from `first` to `last` may stand for `call`.
+    fn may_list(&self, call: &Call, first: BusinessDay, last: BusinessDay) -> bool {
+        self.unreadable.range(first..=last).next().is_some()
+            || self.unknown.range((call.amount, first)..=(call.amount, last)).next().is_some()
+            || self.named.contains(&call.id)
+            || self.named.contains(&ocs::session_call(call))
+    }
+}
+
 /// Marks the calls in doubt that the file does not list as not done, once every file that could list them has been
-/// matched. The file covers the days from `covered_from`.
+/// matched and has no unresolved line that may stand for them. The file covers the days from `covered_from`.
 pub(super) fn resolve_unlisted_doubts(
     state: &State,
     run: &Run,
@@ -164,22 +224,25 @@ pub(super) fn resolve_unlisted_doubts(
         .filter(|row| row.class == Class::InDoubt && row.counterparty == run.counterparty && !named.contains(&row.id))
         .collect();
     doubts.sort_by_key(|row| row.id);
+    let unclear = if doubts.is_empty() { UnclearLines::default() } else { UnclearLines::of(state, run, findings) };
     for row in doubts {
         let Some(call) = row.case.as_ref().map(|case| &case.call) else { continue };
         let (first, last) = call.days_at_peer(wait_files);
         let is_in = |day| {
             coverage::run_for(state, &run.counterparty, BusinessDay(day)).is_some_and(|other| !state.is_to_match(other))
         };
+        let last_file = coverage::run_for(state, &run.counterparty, last).map_or(run.day, |other| other.day).max(last);
         let is_final = last <= run.day
+            && !unclear.may_list(call, first, last_file)
             && run.day < state.open_day()
             && (first.0..=last.0).all(|day| day >= covered_from.0 || is_in(day));
         // A resolution based on a line of this file is reviewed if a corrected file removes the line.
-        let password_check = if is_final && !row.is_booked() { DoubtOutcome::NotDone } else { DoubtOutcome::Unknown };
+        let outcome = if is_final && !row.is_booked() { DoubtOutcome::NotDone } else { DoubtOutcome::Unknown };
         if run.day >= first && (row.status != DifferenceStatus::Gone) {
             findings.count(Class::InDoubt, call.amount);
         }
-        if password_check != DoubtOutcome::Unknown || row.run == Some(run.id) {
-            findings.all.push(Finding::Doubt(row.id, password_check, None));
+        if outcome != DoubtOutcome::Unknown || row.run == Some(run.id) {
+            findings.all.push(Finding::Doubt(row.id, outcome, None));
         }
     }
 }
