@@ -111,9 +111,9 @@ pub(crate) fn check_payer(
         }
     }
     let rail = match kind {
-        AccountKind::StoredValue => state.link(id).map(|link| link.source.rail()),
+        AccountKind::StoredValue => state.rail_of(id),
         AccountKind::Communication | AccountKind::Bank => {
-            Some(state.link(id).ok_or(Refusal::AccountKindUnsupported)?.source.rail())
+            Some(state.rail_of(id).ok_or(Refusal::AccountKindUnsupported)?)
         }
     };
     let bill = match authorization {

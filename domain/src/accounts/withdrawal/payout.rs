@@ -183,7 +183,7 @@ impl Payout {
     fn start_credit(&self, state: &mut State, destination: AccountId) {
         let &Self { permit, wallet, amount, proof, counted, .. } = self;
         let msisdn = state.known_account(destination).msisdn;
-        let rail = state.link(destination).expect("an external account has a funding source").source.rail();
+        let rail = state.rail_of(destination).expect("an external account has a funding source");
         let id: WithdrawalId = state.ids.issue(state.now, state.province);
         let status = WithdrawalStatus::Paying;
         let row = Withdrawal {

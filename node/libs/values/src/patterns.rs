@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use mpss_domain::ProvinceId;
 
 /// A counterparty other than a province, a single SP, a sender or a payer account.
-const COUNTERPARTY: &str = r"(bank|custody)(:[a-z0-9]{1,12})?|wechat|alipay|ismp|recharge|upp|upp_accounts|billing|own_funds|sp:\*|agent:[^\x00-\x1f\x7f-\x9f]{1,400}";
+const COUNTERPARTY: &str = r"(bank|custody)(:[a-z0-9]{1,12})?|wechat|alipay|ismp|ocs|recharge|upp|upp_accounts|billing|own_funds|sp:\*|agent:[^\x00-\x1f\x7f-\x9f]{1,400}";
 
 /// A target of cash application that has neither an id nor a counterparty.
 const CASH_TARGET: &str = "bank_charges|interest_income|own_funds|written_off|(payout|movement):[0-9]{1,19}";

@@ -110,6 +110,7 @@ impl<'a> Console<'a> {
             },
             Counterparty::NamedCustody(name) => return format!("{} {name}", self.party(&Counterparty::Custody)),
             Counterparty::Ismp => ("ISMP（话费）", "ISMP (phone bill)"),
+            Counterparty::Ocs => ("在线计费系统（话费）", "OCS (phone bill)"),
             Counterparty::Recharge => ("充值平台", "Recharge platform"),
             Counterparty::Upp => ("UPP 订单", "UPP orders"),
             Counterparty::UppAccounts => ("UPP 账户", "UPP accounts"),

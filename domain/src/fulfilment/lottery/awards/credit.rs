@@ -198,7 +198,7 @@ fn pay_prize(state: &mut State, id: AwardId) {
             state.lottery.awards.waiting.remove(&(prize.msisdn, id));
             // A call would name the number of the bet. If the winner has left it, the wallet's sweep names the new one.
             let has_number = state.former_owner_at(prize.msisdn, prize.order).is_none();
-            match state.link(account).filter(|_| has_number).map(|link| link.source.rail()) {
+            match state.rail_of(account).filter(|_| has_number) {
                 None => pay_into_wallet(state, permit, &prize, account),
                 Some(rail) => {
                     change_prize(state, id, |prize| prize.status = PrizeStatus::Paying(account));

@@ -157,6 +157,7 @@ pub fn account(console: &Console<'_>, name: &str) -> String {
         "bank_real_time" => console.t("银行实时扣款", "Bank (real-time debit)").to_owned(),
         "bank_pre_freeze" => console.t("银行预授权", "Bank (pre-authorization)").to_owned(),
         "communication" => console.party(&Counterparty::Ismp),
+        "ocs" => console.party(&Counterparty::Ocs),
         "recharge" => console.party(&Counterparty::Recharge),
         other => other.parse().map_or_else(|_| console.request.province_name(other), |sp| console.sp_name(sp)),
     };

@@ -14,7 +14,7 @@ use mpss_pages::upload::Upload;
 use serde::de::DeserializeOwned;
 
 pub(super) fn form(console: &Console<'_>) -> Form {
-    use Counterparty::{Agent, Bank, Custody, Ismp, NamedBank, NamedCustody, Recharge, Sp, Upp, UppAccounts};
+    use Counterparty::{Agent, Bank, Custody, Ismp, NamedBank, NamedCustody, Ocs, Recharge, Sp, Upp, UppAccounts};
     let (state, submitted) = (&console.state, &console.request.form);
     let known =
         state.parties().map(|party| &party.counterparty).chain(state.agreements().map(|terms| &terms.counterparty));
@@ -23,7 +23,7 @@ pub(super) fn form(console: &Console<'_>) -> Form {
         .cloned()
         .chain(state.accounting_policy().additional_custody_accounts.iter().map(|(name, _)| NamedCustody(*name)))
         .collect();
-    let all = [Bank, Ismp, Recharge, Upp, UppAccounts, Custody]
+    let all = [Bank, Ismp, Ocs, Recharge, Upp, UppAccounts, Custody]
         .into_iter()
         .chain(state.sps().map(|sp| Sp(sp.id)))
         .chain(named);

@@ -49,7 +49,7 @@ choices! {
     /// External system through which money moves.
     open Rail {
         Communication "communication", BankRealTime "bank_real_time", BankPreFreeze "bank_pre_freeze",
-        Recharge "recharge", Upp "upp", Custody "custody",
+        Recharge "recharge", Upp "upp", Custody "custody", Ocs "ocs",
     };
     /// Purpose of a call to an external system.
     open CallStep from domain::rails::call::CallStep {
@@ -109,6 +109,7 @@ impl From<domain::base::ids::RailName> for Rail {
             RailName::BankPreFreeze | RailName::NamedBankPreFreeze(_) => Self::BankPreFreeze,
             RailName::Recharge => Self::Recharge,
             RailName::Upp => Self::Upp,
+            RailName::Ocs => Self::Ocs,
             RailName::Custody => Self::Custody,
         }
     }

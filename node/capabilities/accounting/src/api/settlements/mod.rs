@@ -168,7 +168,7 @@ fn found(state: &ProvinceState, id: SettlementId) -> Result<&Settlement, Problem
     "counterparty": "sp:S20260101120000000-44-00001", "upto_day": "2026-11-23"
 }))]
 struct SettleRequest {
-    /// The counterparty, such as sp:ID, agent:NAME, bank, bank:NAME, ismp, recharge, upp or upp_accounts.
+    /// The counterparty, such as sp:ID, agent:NAME, bank, bank:NAME, ismp, ocs, recharge, upp or upp_accounts.
     counterparty: Input<values::Counterparty>,
     /// Last day to settle, which must be cut. The settlement begins after the last settled day.
     upto_day: Input<Day>,

@@ -39,7 +39,7 @@ const LONG_AGO: BusinessDay = BusinessDay(18_262);
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
 pub(super) struct CounterpartyPath {
-    /// The counterparty, such as bank, bank:NAME, wechat, alipay, ismp, recharge, upp, upp_accounts, custody,
+    /// The counterparty, such as bank, bank:NAME, wechat, alipay, ismp, ocs, recharge, upp, upp_accounts, custody,
     /// custody:NAME, sp:ID, agent:NAME or province:CODE; sp:* and agent:* apply to all without their own agreement
     #[param(value_type = mpss_values::Counterparty, example = "bank")]
     pub(super) counterparty: Counterparty,

@@ -98,7 +98,7 @@ impl Values {
 /// Names the system at the other end of a rail.
 pub(super) const fn provider(rail: RailName) -> Template {
     match rail {
-        RailName::Communication => ("话费计费系统", "the phone billing system"),
+        RailName::Communication | RailName::Ocs => ("话费计费系统", "the phone billing system"),
         RailName::Upp => ("统一支付平台", "the unified payment platform"),
         _ => ("银行", "the bank"),
     }
