@@ -41,7 +41,8 @@ impl Runner {
         });
         Ok(match step.keyword {
             "report-loss" => {
-                let caller = self.msisdn(step.get("from").unwrap_or("13900000001"))?;
+                let caller = Some(step.get("from").unwrap_or("13900000001")).filter(|from| *from != "none");
+                let caller = caller.map(|from| self.msisdn(from)).transpose()?;
                 Command::ReportLoss(ReportLoss { msisdn, caller })
             }
             "lift-loss" => Command::LiftLossReport(LiftLossReport { msisdn }),

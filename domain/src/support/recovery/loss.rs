@@ -30,13 +30,13 @@ const REPEAT_AFTER_MS: u64 = 30 * 86_400_000;
 pub struct ReportLoss {
     /// The number of the lost phone.
     pub msisdn: Msisdn,
-    /// The number from which the loss is reported.
-    pub caller: Msisdn,
+    /// The mobile number from which the loss is reported; `None` for a fixed line or a withheld number.
+    pub caller: Option<Msisdn>,
 }
 
 impl StaffCommand for ReportLoss {
     fn case(&self, state: &State) -> Case {
-        let caller = state.audit_name_of(self.caller);
+        let caller = self.caller.map(|caller| state.audit_name_of(caller));
         Case::new(Permission::LossReport, "loss-report").customer(Some(self.msisdn)).after(json!({ "caller": caller }))
     }
 }
@@ -56,7 +56,9 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
     // All checks have passed; nothing below may fail.
     let today = state.now.business_day();
     state.support.recovery.reports.insert(by, (today, taken + 1));
-    attempts::count(state, caller, Attempt::LossReport);
+    if let Some(caller) = caller {
+        attempts::count(state, caller, Attempt::LossReport);
+    }
     let is_active = |id: &AccountId| state.account(*id).is_some_and(|row| row.status == AccountStatus::Active);
     let accounts: Vec<AccountId> = all.into_iter().flatten().filter(is_active).collect();
     for &account in &accounts {
@@ -84,7 +86,7 @@ pub(crate) fn report_loss(state: &mut State, command: &ReportLoss) -> Result<Out
 pub(crate) fn adopt_report(state: &mut State, msisdn: Msisdn, source: StaffName, accounts: Vec<AccountId>) {
     // The old system keeps the work order, so this id names none, like that of a removed one.
     let work_order = state.ids.issue(state.now, state.province);
-    let report = LossReport { at: state.now, by: source, caller: msisdn, accounts, is_sim_replaced: false, work_order };
+    let report = LossReport { at: state.now, by: source, caller: None, accounts, is_sim_replaced: false, work_order };
     rows::change(state, msisdn, |row| row.loss = Some(Box::new(report)));
 }
 
@@ -97,7 +99,8 @@ fn check_limits(state: &State, &ReportLoss { msisdn, caller }: &ReportLoss, agen
         return Err(Refusal::LossReportLimitReached);
     }
     if identity::proof_of_maker(state, msisdn).is_err() {
-        attempts::check(state, caller, Attempt::LossReport, 1)?;
+        // Callers without a number share no limit, because one of them could use it up. The agent's limit bounds them.
+        caller.map_or(Ok(()), |caller| attempts::check(state, caller, Attempt::LossReport, 1))?;
         let lifted = rows::get(state, msisdn).and_then(|row| row.lifted);
         if lifted.is_some_and(|(earlier, at)| earlier == caller && state.now < at.plus_ms(REPEAT_AFTER_MS)) {
             return Err(Refusal::LossReportLimitReached);

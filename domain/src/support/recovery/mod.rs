@@ -50,7 +50,7 @@ pub(crate) struct RecoveryRows {
 pub(crate) struct Recovery {
     pub(crate) loss: Option<Box<LossReport>>,
     /// The caller of the last report that was lifted, and the time of the lift.
-    pub(crate) lifted: Option<(Msisdn, LogTime)>,
+    pub(crate) lifted: Option<(Option<Msisdn>, LogTime)>,
     pub(crate) proof: Option<Box<IdentityProof>>,
     /// The code of a reset that a checker has approved.
     pub(crate) approved_code: Option<SentCode>,
@@ -76,8 +76,8 @@ pub struct LossReport {
     pub at: LogTime,
     /// The agent who took it.
     pub by: StaffName,
-    /// The number from which the loss was reported.
-    pub caller: Msisdn,
+    /// The mobile number from which the loss was reported, if there was one.
+    pub caller: Option<Msisdn>,
     /// The accounts that the report has frozen, or has kept frozen after the end of another freeze.
     pub accounts: Vec<AccountId>,
     /// Whether the SIM was replaced since. Until then, an SMS may reach the thief.

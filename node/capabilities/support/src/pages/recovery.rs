@@ -56,11 +56,12 @@ pub async fn subscriber_section(request: &PageRequest, page: &mut PageBuilder<'_
 
     if let Some(form) = form("report_loss").filter(|_| status.loss_report.is_none()) {
         let caller = Field::input("caller_number", lang.t("来电号码", "Caller's number"), "type=tel autocomplete=off");
+        let help = lang.t("固定电话或隐藏号码请留空。", "Leave it empty for a fixed line or a withheld number.");
         let effect = lang.t(
             "立即冻结该号码的全部账户并短信通知用户，无需核验身份。解除时须核验身份并经复核。",
             "Freezes all accounts of this number at once and sends it an SMS. No identity check is needed now; lifting it needs one, and a checker.",
         );
-        page.form(form.field(caller.required()).confirm(lang.t("挂失", "Report the loss"), effect));
+        page.form(form.field(caller.help(help)).confirm(lang.t("挂失", "Report the loss"), effect));
     }
     let check = status.identity_check.as_ref().filter(|check| Some(check.agent.as_str()) == request.staff_name());
     if let Some(check) = check {
@@ -172,7 +173,8 @@ fn facts(lang: Lang, status: &RecoveryResponse) -> Vec<(&'static str, Cell)> {
             false => lang.t("尚未换卡，短信可能被他人收到", "SIM not replaced; the thief may receive SMS"),
         };
         let cell = Cell::time(report.at).link(format!("{WORK_ORDERS}/{}", report.work_order_id));
-        cell.caption(format!("{} · {} · {sim}", report.agent, report.caller_number))
+        let caller = report.caller_number.as_ref().map(|number| format!(" · {number}")).unwrap_or_default();
+        cell.caption(format!("{}{caller} · {sim}", report.agent))
     });
     let check = status.identity_check.as_ref().map(|check| {
         let questions = check.questions.iter().map(|question| question.label(lang));

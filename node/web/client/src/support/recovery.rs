@@ -51,8 +51,8 @@ pub struct LossReportInfo {
     pub at: Timestamp,
     /// The agent who took it.
     pub agent: String,
-    /// The number from which the loss was reported.
-    pub caller_number: PhoneNumber,
+    /// The mobile number from which the loss was reported, if there was one.
+    pub caller_number: Option<PhoneNumber>,
     /// Whether the SIM was replaced since the report.
     pub sim_replaced: bool,
     /// The work order that records the report.
@@ -79,8 +79,11 @@ pub struct IdentityCheckInfo {
 #[serde(deny_unknown_fields)]
 #[schema(as = ReportLoss)]
 pub struct ReportLossRequest {
-    /// The number from which the person is calling or, at an outlet, can be reached.
-    pub caller_number: Input<PhoneNumber>,
+    /// The mobile number from which the person is calling or, at an outlet, can be reached. Omit it for a fixed line or
+    /// a withheld number.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = "13900000001")]
+    pub caller_number: Option<Input<PhoneNumber>>,
 }
 
 /// The answers of a person who claims to be the subscriber.
@@ -175,7 +178,7 @@ fn post(msisdn: &str, action: &str) -> Request {
 
 /// Reports a lost phone, as staff.
 pub fn report_loss(msisdn: &str, caller_number: &str) -> Request {
-    post(msisdn, "loss-report").json(ReportLossRequest { caller_number: caller_number.into() })
+    post(msisdn, "loss-report").json(ReportLossRequest { caller_number: Some(caller_number.into()) })
 }
 
 /// Requests the lift of a loss report, as staff.

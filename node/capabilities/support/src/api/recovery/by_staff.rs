@@ -39,7 +39,7 @@ async fn report_loss(State(api): State<ApiState>, call: ApiRequest) -> HandlerRe
     let key = call.key()?;
     let msisdn = call.msisdn()?;
     let input = call.json::<ReportLossRequest>()?;
-    let caller = field::parse("caller_number", &input.caller_number)?;
+    let caller = field::optional("caller_number", &input.caller_number)?;
     submit(&api, call.request(key, &input), Command::ReportLoss(ReportLoss { msisdn, caller }), None).await
 }
 

@@ -40,7 +40,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         loss_report: status.loss.filter(|_| is_staff).map(|report| LossReportInfo {
             at: report.at.into(),
             agent: report.by.to_string(),
-            caller_number: report.caller.into(),
+            caller_number: report.caller.map(Into::into),
             sim_replaced: report.is_sim_replaced,
             work_order_id: report.work_order.into(),
         }),
