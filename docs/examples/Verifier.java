@@ -32,7 +32,8 @@ class Verifier {
         for (String name : covered)
             base += '"' + name + "\": " + (name.equals("@method") ? "POST" : name.equals("@target-uri") ? url : header.apply(name)) + "\n";
         String keyId = find(";keyid=\"(.*?)\"", input);
-        var key = keys.stream().filter(one -> one.getKeyId().equals(keyId) && one.getStatus() != PlatformKeyStatus.CERTIFIES).findAny().orElseThrow();
+        var key = keys.stream().filter(one -> one.getKeyId().equals(keyId) && one.getStatus() != PlatformKeyStatus.CERTIFIES).findAny()
+            .orElseThrow(() -> new SecurityException("the signing key is unknown"));
         // The X.509 encoding of an Ed25519 key has a fixed prefix.
         var encoded = new X509EncodedKeySpec(HexFormat.of().parseHex("302a300506032b6570032100" + key.getPublicKey()));
         var verifier = Signature.getInstance("Ed25519");
@@ -49,6 +50,8 @@ class Verifier {
     }
 
     private static String find(String pattern, String text) {
-        return Pattern.compile(pattern).matcher(text).results().findFirst().orElseThrow().group(1);
+        var match = Pattern.compile(pattern).matcher(Objects.toString(text, ""));
+        if (!match.find()) throw new SecurityException("the signature is missing or malformed");
+        return match.group(1);
     }
 }

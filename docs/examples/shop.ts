@@ -108,5 +108,9 @@ const server = createServer(async (request, response) => {
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
 });
 server.listen(Number(address.port), address.hostname, () => {
-  if (sale.length > 0) sell(settings.open_amount_product_id, sale).then(() => process.exit(0));
+  if (sale.length === 0) return;
+  sell(settings.open_amount_product_id, sale).then(() => process.exit(0), (error) => {
+    console.error(error.message);
+    process.exit(1);
+  });
 });

@@ -6,7 +6,11 @@ import type { PlatformKey, SpApi } from "./typescript-client";
 export function verifier(api: SpApi, url: string) {
   const nonces = new Map<string, number>();
   let known = { keys: [] as PlatformKey[], readAt: 0 };
-  const find = (pattern: RegExp, text: unknown) => pattern.exec(String(text))![1];
+  const find = (pattern: RegExp, text: unknown) => {
+    const match = pattern.exec(String(text ?? ""));
+    if (!match) throw new Error("the signature is missing or malformed");
+    return match[1];
+  };
 
   // Throws unless the platform has sent this request in the last five minutes, and it has not arrived before.
   return async (headers: IncomingHttpHeaders, body: Buffer) => {
@@ -16,7 +20,8 @@ export function verifier(api: SpApi, url: string) {
     const covered = find(/^\("(.*?)"\)/, input).split('" "');
     const values: IncomingHttpHeaders = { ...headers, "@method": "POST", "@target-uri": url, "@signature-params": input };
     const base = [...covered, "@signature-params"].map((name) => `"${name}": ${values[name]}`).join("\n");
-    const key = known.keys.find((one) => one.keyId === find(/;keyid="(.*?)"/, input) && one.status !== "certifies")!;
+    const key = known.keys.find((one) => one.keyId === find(/;keyid="(.*?)"/, input) && one.status !== "certifies");
+    if (!key) throw new Error("the signing key is unknown");
     // The X.509 encoding of an Ed25519 key has a fixed prefix.
     const publicKey = createPublicKey({ key: Buffer.from("302a300506032b6570032100" + key.publicKey, "hex"), format: "der", type: "spki" });
     const created = Number(find(/;created=(\d+)/, input));

@@ -24,9 +24,6 @@ pub const PRODUCT_HEADER: &str = "mpss-product";
 /// Header with the tax withheld from a prize, in fen.
 pub const TAX_HEADER: &str = "mpss-tax-fen";
 
-const CHANNELS: [Channel; 7] =
-    [Channel::Web, Channel::Wap, Channel::Sms, Channel::Ivr, Channel::App, Channel::Pos, Channel::Isag];
-
 /// Response fields in addition to those of [`wire::PeerResponse`]. Days are formatted as `2026-11-23`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedDays {
@@ -37,6 +34,9 @@ pub struct NamedDays {
     /// For a reversal or refund, the day of the purchase's clearing entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purchase_day: Option<String>,
+    /// For a payment whose hold was captured before a partial charge arrived, the day on which the rest was returned.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rest_day: Option<String>,
     /// For a held payment, the last moment for its capture, in ms since the Unix epoch, if its provider has set one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub capture_by_ms: Option<u64>,
@@ -55,7 +55,7 @@ pub fn product_note(header: &str, pay: &PayRequest) -> Option<Note> {
         product: product.parse().ok()?,
         quantity: quantity.parse().ok()?,
         application: Application::ALL.into_iter().find(|known| known.name() == application)?,
-        channel: CHANNELS.into_iter().find(|known| known.name() == channel)?,
+        channel: Channel::from_name(channel)?,
         scope: pay.scope,
         location: pay.location,
     };
@@ -99,7 +99,7 @@ impl Exchange {
         let day = |text: Option<String>| text?.parse::<BusinessDay>().ok();
         let days = match command {
             Command::RecordPayment(_) | Command::RecordHold(_) | Command::RecordCapture(_) => {
-                ClearingDays { purchase: day(named.clearing_day), event: None }
+                ClearingDays { purchase: day(named.clearing_day), event: day(named.rest_day) }
             }
             _ => ClearingDays { purchase: day(named.purchase_day), event: day(named.clearing_day) },
         };

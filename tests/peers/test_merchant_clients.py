@@ -5,6 +5,7 @@ The guide's commands run as printed against a sandbox. The shops that they build
 
 import contextlib
 import datetime
+import http.client
 import json
 import os
 import re
@@ -12,6 +13,7 @@ import secrets
 import textwrap
 from importlib import resources
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -140,8 +142,27 @@ def test_shop_charges_its_own_amount_and_refunds_in_production(merchant, languag
         event: {reference} refunded"""
     assert status == 0 and transcript.match_output(textwrap.dedent(printed).splitlines(), shop.log.read_text()) is not None, shop.log.read_text()
 
-    assert "reference_used" in run(*command, codes=(1,))
+    (refusal,) = run(*command, codes=(1,)).strip().splitlines()
+    assert "reference_used" in refusal
     until("the balance is 50.00 less 12.50 plus 2.25", TIMEOUT, lambda: merchant.balance(buyer) == "39.75")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("language", ["java", "typescript"])
+def test_shop_says_why_it_rejects_a_webhook(merchant, language):
+    url = urlsplit(json.loads(Path(merchant.SETTINGS).read_text())["webhook_url"])
+
+    def post(headers):
+        with contextlib.suppress(ConnectionRefusedError), contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=TIMEOUT)) as connection:
+            connection.request("POST", url.path, '{"webhooks": []}', headers)
+            return connection.getresponse().status
+
+    unknown_key = {"signature-input": 'a=("@method");created=1;keyid="other";nonce="1"', "signature": "a=:AA==:"}
+    cases = [({}, "missing or malformed"), ({"signature-input": "a=b"}, "missing or malformed"), (unknown_key, "key is unknown")]
+    with Process([*merchant.shops[language], merchant.SETTINGS], f"{language}-rejects.log") as shop:
+        for headers, reason in cases:
+            assert shop.wait_for("the response", lambda: post(headers)) == 401
+            assert reason in shop.log.read_text().splitlines()[-1]
 
 
 def generate(listener, query, *options):

@@ -148,6 +148,9 @@ refusals! {
     /// Only a pay-per-use product with a price can have an open amount.
     OpenAmountInvalid = 6015 "open_amount_invalid" never "仅价格大于零的便捷支付类商品可开通自定金额"
         "open_amount needs the application pay_per_use and a price above zero, which is the highest amount.";
+    /// An SP or a till has not stated the amount for a product with an open amount.
+    AmountNeeded = 6016 "amount_needed" never "该商品为自定金额，请填写收款金额"
+        "The product has an open amount, and its price is only the maximum. State the amount.";
 
     /// Payer and payee are the same.
     PayerIsPayee = 7001 "payer_is_payee" never "不能向自己转账" "Payer and payee are the same.";

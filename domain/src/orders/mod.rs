@@ -93,6 +93,19 @@ named_enum! {
         Pos "pos",
         /// An SP that is connected through the ISAG.
         Isag "isag",
+        /// An SP that uses the signed API.
+        Api "api",
+    }
+}
+
+impl Channel {
+    /// Returns `true` if the seller places the orders of this channel, and `false` if the buyer does.
+    #[must_use]
+    pub const fn is_seller_initiated(self) -> bool {
+        match self {
+            Self::Pos | Self::Isag | Self::Api => true,
+            Self::Web | Self::Wap | Self::Sms | Self::Ivr | Self::App => false,
+        }
     }
 }
 

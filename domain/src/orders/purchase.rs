@@ -192,9 +192,14 @@ fn check_purchase(state: &State, purchase: &Purchase) -> Result<Quote, Refusal> 
 /// Checks the amount that a purchase states against the terms that review has approved.
 ///
 /// # Errors
-/// With an open amount, [`Refusal::AmountAbovePrice`]. Otherwise [`Refusal::AmountNotOpen`] for any amount but the price,
-/// or [`Refusal::PriceChanged`] at a sign, whose page has shown the price.
+/// With an open amount, [`Refusal::AmountNeeded`] if the seller states none, or [`Refusal::AmountAbovePrice`].
+/// Otherwise [`Refusal::AmountNotOpen`] for any amount but the price, or [`Refusal::PriceChanged`] at a sign, whose page
+/// has shown the price.
 fn check_amount(purchase: &Purchase, terms: &Terms) -> Result<(), Refusal> {
+    // A buyer who orders the product has chosen its price. A seller's omission must not take the maximum.
+    if terms.has_open_amount && purchase.amount.is_none() && purchase.channel.is_seller_initiated() {
+        return Err(Refusal::AmountNeeded);
+    }
     match purchase.amount.filter(|amount| *amount != terms.price) {
         None => Ok(()),
         Some(amount) if terms.has_open_amount && amount < terms.price => Ok(()),

@@ -181,7 +181,7 @@ impl From<Refusal> for Fault {
             R::ProductNotFound | R::ProductNotPublished => Self::input("charge.code"),
             R::PriceChanged | R::AmountNotOpen => Code::Charging.with([]),
             R::OrderNotFound => Self::input("reservationIdentifier"),
-            R::AmountOutOfRange | R::AmountAbovePrice | R::RefundExceedsPaid | R::WholeUnitsOnly => {
+            R::AmountOutOfRange | R::AmountNeeded | R::AmountAbovePrice | R::RefundExceedsPaid | R::WholeUnitsOnly => {
                 Self::input("charge.amount")
             }
             R::InsufficientFunds => Code::Balance.with([]),

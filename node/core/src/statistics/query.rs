@@ -71,14 +71,14 @@ impl Dimension {
     /// Returns all values of the dimension, or none if they are times or ids.
     #[must_use]
     pub fn values(self) -> Vec<String> {
-        use {Channel::*, ReversalReason::*};
+        use ReversalReason::*;
         let names = match self {
             Self::Day | Self::Hour | Self::Sp | Self::Product => Vec::new(),
             Self::Serving | Self::Home => {
                 return [0].iter().chain(&ProvinceId::ALL).map(|code| format!("{code:02}")).collect();
             }
             Self::Scope => [Scope::Local, Scope::Roaming, Scope::National].map(Scope::name).to_vec(),
-            Self::Channel => [Web, Wap, Sms, Ivr, App, Pos, Isag].map(Channel::name).to_vec(),
+            Self::Channel => Channel::ALL.map(Channel::name).to_vec(),
             Self::Account => [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank]
                 .map(AccountKind::name)
                 .to_vec(),

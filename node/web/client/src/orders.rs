@@ -392,7 +392,8 @@ pub struct SpChargeRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 1000, example = 1)]
     pub quantity: Option<u32>,
-    /// The amount in yuan, up to the price of a product with `open_amount`. Default: the price times the quantity.
+    /// The amount in yuan, up to the price. Required for a product with `open_amount`; any other product costs its
+    /// price times the quantity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount: Option<Input<Yuan>>,
     /// The SP's own number for the order (商户订单号). It must differ from those of the SP's other orders of the

@@ -43,6 +43,8 @@ pub struct Problem {
     position: Option<Box<mpss_formats::Fault>>,
     retry_after_s: Option<u32>,
     replayed: bool,
+    /// Whether this request can never succeed, although its code is retryable in general.
+    is_permanent: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -130,6 +132,7 @@ impl Problem {
             position: None,
             retry_after_s,
             replayed: false,
+            is_permanent: false,
         }
     }
 
@@ -157,12 +160,13 @@ impl Problem {
             cause: Cause::Refused(refusal),
             status: if refusal == Refusal::NotPermitted { 403 } else { 422 },
             detail: if let Refusal::QuotaExceeded(quota) = refusal { Some(quota.message_en().into()) } else { None },
-            field: None,
+            field: (refusal == Refusal::AmountNeeded).then_some(Cow::Borrowed("amount")),
             order: None,
             pending_approval: None,
             position: None,
             retry_after_s: matches!(refusal, Refusal::SpBusy | Refusal::ProvinceBusy).then_some(RETRY_AFTER_S),
             replayed: false,
+            is_permanent: false,
         }
     }
 
@@ -203,6 +207,21 @@ impl Problem {
     #[must_use]
     pub fn with_position(self, position: mpss_formats::Fault) -> Self {
         Self { detail: Some(position.to_string().into()), position: Some(Box::new(position)), ..self }
+    }
+
+    /// Marks the problem as not retryable, regardless of its code.
+    #[must_use]
+    pub fn permanent(self) -> Self {
+        Self { is_permanent: true, ..self }
+    }
+
+    /// Returns the business refusal, if that is the cause.
+    #[must_use]
+    pub const fn refusal(&self) -> Option<Refusal> {
+        match self.cause {
+            Cause::Http(_) => None,
+            Cause::Refused(refusal) => Some(refusal),
+        }
     }
 
     /// Sets the `Retry-After` header.
@@ -298,7 +317,7 @@ impl Problem {
             detail_zh: with_subject_zh.as_deref().unwrap_or(zh),
             code: self.code(),
             number,
-            retryable,
+            retryable: retryable && !self.is_permanent,
             field: self.field.as_deref(),
             order_id: order.map(Into::into),
             until,

@@ -182,6 +182,9 @@ impl Reference {
             return Err(Refusal::ProductNotPublished);
         }
         match purchase.amount {
+            None if terms.has_open_amount && ["pos", "isag", "api"].contains(&purchase.channel.name()) => {
+                return Err(Refusal::AmountNeeded);
+            }
             Some(stated) if !terms.has_open_amount && stated != terms.price => return Err(Refusal::AmountNotOpen),
             Some(stated) if stated > terms.price => return Err(Refusal::AmountAbovePrice),
             _ => {}

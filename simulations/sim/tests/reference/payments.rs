@@ -151,7 +151,7 @@ impl Walk {
             amount: None,
             reference: None,
             account,
-            channel: draw.of(&[Channel::Web, Channel::Sms, Channel::App]),
+            channel: draw.of(&[Channel::Web, Channel::Sms, Channel::App, Channel::Api]),
             password_check: (!draw.one_in(20)).then_some(check_result),
             kind: command::PurchaseKind::Plain,
         };

@@ -97,6 +97,7 @@ async fn open_amount_is_charged_under_its_reference_code_and_reserved_in_part() 
         router(fixture.node.context.clone(), fixture.node.serving.clone(), Arc::new(TwoSps(sp)));
     let charge = |amount: &str| format!("<amount>{amount}</amount>{}", fixture.code());
     assert_eq!(fixture.charges("R0", &charge("2")).await.fault_line(), "SVC0002 charge.amount");
+    assert_eq!(fixture.charges("R2", &fixture.code()).await.fault_line(), "SVC0002 charge.amount");
     let fare = charge("0.37");
     let (response, order) = futures::join!(fixture.charges("R1", &fare), fixture.confirm(1, true));
     assert_eq!((response.status, fixture.balance()), (StatusCode::OK, Money::fen(4_963)));
@@ -110,6 +111,8 @@ async fn open_amount_is_charged_under_its_reference_code_and_reserved_in_part() 
          <charge><amount>0.13</amount></charge><referenceCode>C1</referenceCode>"
     );
     assert_eq!(fixture.call(INTERFACE, "chargeReservation", &part).await.status, 200);
+    let reference = fixture.node.context.replica.read(|state| state.reference_of(order));
+    assert_eq!(reference.unwrap().as_str(), "C1");
     assert_eq!(fixture.balance(), Money::fen(4_950));
 }
 

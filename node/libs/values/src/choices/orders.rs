@@ -23,7 +23,7 @@ choices! {
     };
     /// Channel through which an order was placed.
     open Channel from domain::orders::Channel {
-        Web "web", Wap "wap", Sms "sms", Ivr "ivr", App "app", Pos "pos", Isag "isag",
+        Web "web", Wap "wap", Sms "sms", Ivr "ivr", App "app", Pos "pos", Isag "isag", Api "api",
     };
     /// Channel that a purchase request can name.
     closed PurchaseChannel into domain::orders::Channel {

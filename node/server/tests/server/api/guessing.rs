@@ -106,7 +106,7 @@ async fn till_gets_twenty_code_guesses_and_locks_out_only_itself() {
         TestRequest::post(
             till.path("/sales"),
             code.reveal(),
-            &json!({"reference": "guess", "payment_code": code.reveal()}),
+            &json!({"reference": "guess", "payment_code": code.reveal(), "amount": "0.60"}),
         )
     };
     api.execute(guess(guangdong()).anonymous()).await.problem(401, "credential_needed");

@@ -77,7 +77,7 @@ pub struct TillSaleRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, required = true, format = Password, example = "514401234567890124")]
     pub payment_code: Secret<'a>,
-    /// The amount in yuan, up to the price of a product with `open_amount`. Default: the price.
+    /// The amount in yuan, up to the price. Required for a product with `open_amount`; any other product costs its price.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub amount: Option<Input<Yuan>>,
     /// Another pay-per-use product of the SP. Default: the till's own.

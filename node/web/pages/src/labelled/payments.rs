@@ -123,6 +123,7 @@ choice_labels! {
         App "客户端" "App";
         Pos "终端" "Point of sale";
         Isag "ISAG 网关" "ISAG";
+        Api "商户接口" "Merchant API";
         ..Unrecognized
     }
     PaymentStatus {

@@ -63,8 +63,9 @@ async fn charge(
 ) -> Result<(), Failure> {
     let actor = DayRunner::actor(rider);
     let started = Instant::now();
-    let request =
-        endpoints::sp_request_charge(&mpss_client::SpChargeRequest::new(&rider.msisdn.to_string(), &product.id));
+    let mut fare = mpss_client::SpChargeRequest::new(&rider.msisdn.to_string(), &product.id);
+    fare.amount = Some(yuan(product.price).as_str().into());
+    let request = endpoints::sp_request_charge(&fare);
     let before = code(runner, rider, None).await?;
     let (status, charge_text) = send(runner, request).await?;
     if status != 201 || charge_text["status"] != "awaiting_confirmation" {

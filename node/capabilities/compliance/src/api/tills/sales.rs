@@ -14,6 +14,7 @@ use mpss_api::access::guesses::CodeScan;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::errors::of_sale;
 use mpss_client::compliance::tills::{TillSaleListResponse, TillSaleRequest, TillSaleResponse};
 use mpss_core::caller::{Caller, CallerIdentity, CallerRequest};
 use mpss_core::request_error::RequestError;
@@ -148,7 +149,7 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let placing = async {
         tokio::select! {
             biased;
-            placed = placing => placed.map(Some).map_err(Problem::from),
+            placed = placing => placed.map(Some).map_err(|error| of_sale(&api, product, error)),
             () = timeout => Ok(None),
         }
     };

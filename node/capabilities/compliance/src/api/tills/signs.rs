@@ -5,7 +5,7 @@ use mpss_api::access::record::Record;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_api::errors::unexpected;
+use mpss_api::errors::{of_sale, unexpected};
 use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::compliance::tills::{SignPaymentRequest, SignResponse, TillSaleResponse};
 use mpss_core::home::authorization::{AgreedPayment, PaymentSubject};
@@ -105,7 +105,9 @@ async fn pay(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         location: Location::unclaimed(api.here()),
         kind: OrderKind::Sign(id),
     };
-    let reply = api.serving.place_order(call.request(key, &input), params).await?;
+    let product = params.product;
+    let placed = api.serving.place_order(call.request(key, &input), params).await;
+    let reply = placed.map_err(|error| of_sale(&api, product, error))?;
     let order = order_of(&api, &reply).await?.ok_or_else(|| unexpected(&reply))?;
     let body = sale_response(id, None, Some(&order), reply.index);
     Ok(response::created(&body, &reply, &format!("/v1/orders/{}", order.id)))

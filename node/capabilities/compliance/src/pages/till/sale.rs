@@ -132,7 +132,7 @@ pub(super) async fn charge(request: PageRequest) -> PageResult {
         // The cashier has pressed Enter after the amount.
         return Ok(request.redirect(&(url(&request, "", "", reference) + kept)));
     }
-    // Without an amount, the API would charge the product's price.
+    // Without an amount, the API would charge a fixed price.
     let call = tills::sell(request.id(), reference, code.unwrap_or_default(), Some(amount));
     let call = call.with_key(request.or_error_page(key(&request))?);
     let mut result = url_after(&request, reference);

@@ -7,7 +7,7 @@ use axum::http::{HeaderValue, StatusCode};
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
-use mpss_api::errors::{of_path, unexpected};
+use mpss_api::errors::unexpected;
 use mpss_api::forward::{self, ForwardedPurchase};
 use mpss_client::{OrderResponse, PlaceOrderRequest, RefundOrderRequest, RefundSummary, ReverseOrderRequest};
 use mpss_core::amount::parse_amount;
@@ -34,6 +34,7 @@ use utoipa::ToSchema;
 
 use self::content::PurchaseContent;
 use self::order_response::OrderSnapshot;
+use self::refusals::OrderStep;
 use self::successes::PurchaseAttempt;
 use crate::api::batch::{AcceptedRequest, AcceptedStatus};
 use crate::api::fulfilment::shipping;
@@ -42,6 +43,7 @@ pub(crate) mod batches;
 pub(crate) mod confirmations;
 mod content;
 pub(crate) mod order_response;
+pub(crate) mod refusals;
 mod successes;
 
 pub(super) fn routes() -> Vec<Route> {
@@ -271,7 +273,8 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let input: ReverseOrderRequest<'_> = call.json()?;
     let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
     let reason = if call.staff()?.sp.is_some() { ReversalReason::SpRequested } else { ReversalReason::Requested };
-    let reply = api.serving.reverse_order(call.request(key, &input), id, reason, note).await.map_err(of_path)?;
+    let reversed = api.serving.reverse_order(call.request(key, &input), id, reason, note).await;
+    let reply = OrderStep::Return.explain(&api, id, reversed).await?;
     order_changed(&api, &reply, id).await
 }
 
@@ -302,7 +305,8 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
     let input: RefundOrderRequest<'_> = call.json()?;
     let money = field::parse("amount", &input.amount)?;
     let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
-    let reply = api.serving.refund_order(call.request(key, &input), id, money, note).await.map_err(of_path)?;
+    let refunded = api.serving.refund_order(call.request(key, &input), id, money, note).await;
+    let reply = OrderStep::Return.explain(&api, id, refunded).await?;
     let Outcome::Refund(_, refund) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = order_of(&api, &reply, id).await?;
     let refund = found.refund(refund, reply.index).ok_or_else(|| unexpected(&reply))?;

@@ -5,7 +5,7 @@ use mpss_api::access::credential::Credential;
 use mpss_api::access::{MIB, Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_api::errors::unexpected;
+use mpss_api::errors::{of_sale, unexpected};
 use mpss_client::SpChargeRequest;
 use mpss_core::caller::CallerRequest;
 use mpss_core::serving::ChargeRequest;
@@ -67,7 +67,8 @@ impl BatchKind for Charges {
     }
 
     async fn execute(api: &ApiState, (request, charge): Self::Input) -> Result<LineOutcome, Problem> {
-        let reply = api.serving.request_charge(request, charge).await?;
+        let product = charge.product;
+        let reply = api.serving.request_charge(request, charge).await.map_err(|error| of_sale(api, product, error))?;
         Ok(LineOutcome::accepted(order_accepted(api, &reply).await?, &reply))
     }
 }

@@ -7,7 +7,7 @@ use mpss_api::access::credential::Credential;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
-use mpss_api::errors::{of_path, unexpected};
+use mpss_api::errors::{of_sale, unexpected};
 use mpss_client::{SpChargeRequest, SpChargeReservationRequest};
 use mpss_core::serving::ChargeRequest;
 use mpss_domain::command::ReservedPart;
@@ -18,6 +18,7 @@ use mpss_values as values;
 
 use super::order_response::SpOrderResponse;
 use super::own_key;
+use crate::api::orders::refusals::OrderStep;
 use crate::api::sp_api::orders::sp_order_of;
 use crate::api::sp_api::own_order;
 
@@ -42,7 +43,7 @@ pub(super) fn validate(input: &SpChargeRequest, sp: SpId) -> Result<ChargeReques
         amount: field::optional("amount", &input.amount)?,
         reference: field::optional("reference", &input.reference)?.map(Box::new),
         account: AccountSelector::Default,
-        channel: Channel::Web,
+        channel: Channel::Api,
         reserve: input.reserve,
     })
 }
@@ -63,8 +64,9 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let input: SpChargeRequest = call.json()?;
     let charge = validate(&input, sp)?;
     api.admit(call.source(), charge.msisdn.number())?;
-    let ChargeRequest { quantity, amount, .. } = charge;
-    let reply = api.serving.request_charge(call.request(key, &input), charge).await?;
+    let ChargeRequest { product, quantity, amount, .. } = charge;
+    let requested = api.serving.request_charge(call.request(key, &input), charge).await;
+    let reply = requested.map_err(|error| of_sale(&api, product, error))?;
     let Outcome::Order(id) = reply.outcome else { return Err(unexpected(&reply)) };
     let found = sp_order_of(&api, &reply, id).await?;
     Ok(response::created(&found.as_requested(reply.index, quantity, amount), &reply, &format!("/v1/sp/orders/{id}")))
@@ -72,7 +74,8 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
 
 /// Capture a held payment.
 ///
-/// Charges all or part of the amount reserved for one of the SP's orders, once, and releases the rest. Signed.
+/// Charges all or part of the amount reserved for one of the SP's orders, once, and releases the rest. To release
+/// everything, reverse the order. Signed.
 #[utoipa::path(
     post, path = "/v1/sp/orders/{id}/charge", tag = "sp", operation_id = "sp_charge_reservation",
     params(("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001")),
@@ -90,7 +93,9 @@ pub(crate) async fn charge(State(api): State<ApiState>, call: ApiRequest) -> Han
         (Some(_), Some(_)) => return Err(quantity_with_amount()),
     };
     let id = own_order(&api, sp, &call).await?;
-    let reply = api.serving.charge_reservation(call.request(key, &input), id, part).await.map_err(of_path)?;
+    let charged = api.serving.charge_reservation(call.request(key, &input), id, part, None).await;
+    let step = OrderStep::Charge(if input.amount.is_some() { "amount" } else { "quantity" });
+    let reply = step.explain(&api, id, charged).await?;
     let found = sp_order_of(&api, &reply, id).await?;
     Ok(response::changed(StatusCode::OK, &found.as_of(reply.index), &reply))
 }

@@ -88,7 +88,7 @@ pub(crate) struct SpEventInfo {
     #[serde(skip_serializing_if = "Option::is_none")]
     refund_id: Option<values::RefundId>,
     /// With `refunded` and `payout_returned`: the amount in yuan. For a dispute, the amount claimed at its opening, and
-    /// afterwards the amount awarded.
+    /// afterwards the amount awarded. `deliver` has none: get the order for its product, quantity and amount.
     #[serde(skip_serializing_if = "Option::is_none")]
     amount: Option<Yuan>,
     /// For award events, the award.

@@ -36,9 +36,13 @@ impl SpOrderSnapshot {
         })
     }
 
-    /// Returns `true` if the order's status is final.
-    pub(super) fn is_final(&self) -> bool {
-        self.order.status.is_final()
+    /// Returns `true` if the order's status is final, or the order waits for its SP to charge it.
+    pub(super) fn ends_wait(&self) -> bool {
+        self.order.status.is_final() || self.is_reserved()
+    }
+
+    fn is_reserved(&self) -> bool {
+        self.order.status == mpss_domain::OrderStatus::Reserved
     }
 
     /// Returns the order as it was after log entry `index`. The result never changes.
@@ -56,7 +60,12 @@ impl SpOrderSnapshot {
     /// Returns the current order, read at log entry `index`.
     pub(super) fn now(&self, context: &Context, index: u64) -> Result<SpOrderResponse, RequestError> {
         let to = self.recipient.as_ref().map(|to| recipients::decrypt(context, self.order.msisdn, to)).transpose()?;
-        Ok(SpOrderResponse { recipient: to.as_ref().map(RecipientInfo::of), ..self.body(u64::MAX, index) })
+        let reserved_until = self.is_reserved().then(|| self.order.wait_deadline.into());
+        Ok(SpOrderResponse {
+            reserved_until,
+            recipient: to.as_ref().map(RecipientInfo::of),
+            ..self.body(u64::MAX, index)
+        })
     }
 
     fn body(&self, as_of: u64, log_index: u64) -> SpOrderResponse {
@@ -73,6 +82,7 @@ impl SpOrderSnapshot {
             refund_pending: Yuan(then.refund_pending),
             bill_number: self.bill_number.clone(),
             draw_id: self.draw_id.clone(),
+            reserved_until: None,
             recipient: None,
             msisdn_masked: MaskedNumber::from(order.msisdn),
             placed_at: then.timeline.first().map_or(LogTime(0), |entry| entry.at).into(),
@@ -111,6 +121,10 @@ pub(crate) struct SpOrderResponse {
     /// The draw that the bet is for.
     #[serde(skip_serializing_if = "Option::is_none")]
     draw_id: Option<DrawId>,
+    /// The time at which the reservation is released unless it has been charged. Present only when a single order is
+    /// queried and it is `reserved`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reserved_until: Option<Timestamp>,
     /// The recipient of the shipment. Present only when a single order is queried.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = RecipientInfo, required = false)]

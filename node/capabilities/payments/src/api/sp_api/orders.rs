@@ -6,7 +6,7 @@ use mpss_api::access::credential::Credential;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::{ApiParts, ApiState};
-use mpss_api::errors::{of_path, unexpected};
+use mpss_api::errors::unexpected;
 use mpss_client::{RefundOrderRequest, RefundSummary, SpReversalRequest};
 use mpss_core::request_error::RequestError;
 use mpss_domain::cold::NaturalKey;
@@ -22,6 +22,7 @@ use utoipa::ToSchema;
 
 use super::order_response::{SpOrderResponse, SpOrderSnapshot};
 use super::own_key;
+use crate::api::orders::refusals::OrderStep;
 use crate::api::orders::{DeliveryRequest, after_reply, now_or_final, order_of};
 use crate::api::sp_api::own_order;
 
@@ -47,12 +48,12 @@ async fn sp_order_changed(api: &ApiParts, reply: &Reply, id: OrderId) -> Handler
 
 /// Get an order of the SP.
 ///
-/// With `Prefer: wait=N` the request waits up to N seconds for a final status. Signed.
+/// With `Prefer: wait=N` the request waits up to N seconds for `reserved` or a final status. Signed.
 #[utoipa::path(
     get, path = "/v1/sp/orders/{id}", tag = "sp", operation_id = "sp_get_order",
     params(
         ("id" = values::OrderId, Path, description = "The order", example = "O20260101120000000-44-00001"),
-        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for `reserved` or a final status", example = "wait=10"),
     ),
     responses((status = 200, description = "The order", body = SpOrderResponse)),
 )]
@@ -66,13 +67,13 @@ pub(crate) async fn show(State(api): State<ApiState>, call: ApiRequest) -> Handl
 /// Find an order of the SP by its reference (商户订单号).
 ///
 /// Finds the order for the retention period of orders, by default 90 days. After a charge without a response, 404 does
-/// not rule out that the request is still on its way: repeat the charge instead. `Prefer: wait=N` waits for a final
-/// status of an order that exists. Signed.
+/// not rule out that the request is still on its way: repeat the charge instead. `Prefer: wait=N` waits until an
+/// order that exists is `reserved` or final. Signed.
 #[utoipa::path(
     get, path = "/v1/sp/orders", tag = "sp", operation_id = "sp_find_order",
     params(
         ("reference" = values::OrderReference, Query, description = "The SP's own number for the order", example = "SO-20260101-0042"),
-        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for a final status", example = "wait=10"),
+        ("Prefer" = Option<String>, Header, description = "`wait=N`: wait up to N (at most 60) seconds for `reserved` or a final status", example = "wait=10"),
     ),
     responses((status = 200, description = "The order", body = SpOrderResponse)),
 )]
@@ -92,7 +93,7 @@ pub(crate) async fn find(State(api): State<ApiState>, call: ApiRequest) -> Handl
 async fn respond_with_order(api: &ApiState, call: &ApiRequest, id: OrderId) -> HandlerResult {
     let (wait, _slots) = call.begin_wait(api).unzip();
     let read = move |state: &mpss_domain::State| SpOrderSnapshot::find(state, id);
-    let found = now_or_final(api, id, wait.unwrap_or_default(), read, SpOrderSnapshot::is_final).await?;
+    let found = now_or_final(api, id, wait.unwrap_or_default(), read, SpOrderSnapshot::ends_wait).await?;
     let (found, index) = found.ok_or_else(|| Problem::refused(Refusal::OrderNotFound).for_path_resource())?;
     let mut response = response::found(&found.now(&api.context, index)?);
     if let Some(wait) = wait {
@@ -117,7 +118,8 @@ pub(crate) async fn reverse(State(api): State<ApiState>, call: ApiRequest) -> Ha
     let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
     let id = own_order(&api, sp, &call).await?;
     let request = call.request(key, &input);
-    let reply = api.serving.reverse_order(request, id, ReversalReason::SpRequested, note).await.map_err(of_path)?;
+    let reversed = api.serving.reverse_order(request, id, ReversalReason::SpRequested, note).await;
+    let reply = OrderStep::Return.explain(&api, id, reversed).await?;
     sp_order_changed(&api, &reply, id).await
 }
 
@@ -150,7 +152,8 @@ pub(crate) async fn refund(State(api): State<ApiState>, call: ApiRequest) -> Han
     let money = field::parse("amount", &input.amount)?;
     let note = text::text("reason", input.reason.as_str(), text::REASON_CHARS_MAX)?;
     let id = own_order(&api, sp, &call).await?;
-    let reply = api.serving.refund_order(call.request(key, &input), id, money, note).await.map_err(of_path)?;
+    let refunded = api.serving.refund_order(call.request(key, &input), id, money, note).await;
+    let reply = OrderStep::Return.explain(&api, id, refunded).await?;
     let Outcome::Refund(_, refund) = reply.outcome else { return Err(unexpected(&reply)) };
     let refund = order_of(&api, &reply, id).await?.refund(refund, reply.index).ok_or_else(|| unexpected(&reply))?;
     let order = sp_order_of(&api, &reply, id).await?.as_of(reply.index);

@@ -65,6 +65,7 @@ refusal_causes! {
     "reference_used" TRY_AGAIN "商户重复使用了商户订单号" "the merchant had used the same reference for another order";
     "amount_not_open" CORRECT_ORDER "金额[ {amount} 元]与商品价格不符"
         "the amount[ of {amount} yuan] {was} not the product's price";
+    "amount_needed" TRY_AGAIN "商户没有填写收款金额" "the merchant had not stated the amount";
     "recipient_needed" CORRECT_ORDER "该商品需要寄送，但没有填写收货信息" "the product is shipped, but the order named no recipient";
     "product_not_shippable" CORRECT_ORDER "该商品无需寄送，却填写了收货信息" "the order named a recipient for a product that is not shipped";
     "bill_needed" CORRECT_ORDER "该商品须按账单缴费，但没有填写账单号" "the product pays a bill, but the order named none";

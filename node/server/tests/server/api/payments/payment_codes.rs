@@ -83,6 +83,12 @@ async fn invalid_payment_code_is_rejected() {
     api.present("guess", &till, guess.reveal()).await.problem(422, "payment_code_unknown");
     let other = json!({"reference": "other", "payment_code": valid, "product_id": "G20260101120000000-44-00001"});
     api.post_as(&till.token, &till.path("/sales"), "other", other).await.problem(422, "product_not_found");
+    let unstated = json!({"reference": "unstated", "payment_code": valid});
+    let refused = api.post_as(&till.token, &till.path("/sales"), "unstated", unstated).await;
+    assert_eq!(refused.problem(422, "amount_needed").as_deref(), Some("amount"));
+    let high = json!({"reference": "high", "payment_code": valid, "amount": "1.01"});
+    let refused = api.post_as(&till.token, &till.path("/sales"), "high", high).await;
+    assert_eq!(refused.json()["detail"], "The amount must be at most 1.00 yuan, which is the product's price.");
     // A code of a province that is not connected.
     let far = CodeDigits::draw(ProvinceId::new(65).unwrap(), &*api.node.context.env.random);
     api.present("far", &till, far.reveal()).await.problem(503, "unavailable");

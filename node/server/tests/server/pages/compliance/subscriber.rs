@@ -174,6 +174,16 @@ async fn sign_is_paid_by_a_guest_and_after_a_sign_in_that_returns_to_it() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn product_with_an_open_amount_says_that_an_order_pays_the_full_price() {
+    let site = site_with("tills.sign_daily=100.00").await;
+    let product = site.node.open_amount_product(Scope::Local).await;
+    let mut browser = site.signed_in(1).await;
+    browser.assert_contains(&format!("/products/{product}"), &["pays the full price shown"]).await;
+    browser.buy(product).await;
+    assert_eq!(balance(&site), Money::yuan(49));
+}
+
+#[tokio::test(start_paused = true)]
 async fn form_that_is_shown_again_after_a_lost_answer_pays_once() {
     let site = site_with("tills.sign_daily=100.00").await;
     site.node.open(local(2), Money::ZERO).await;

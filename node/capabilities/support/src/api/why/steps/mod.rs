@@ -213,7 +213,7 @@ impl Writer<'_> {
             Channel::Ivr => ("语音电话", "by phone call"),
             Channel::App => ("客户端", "in the app"),
             Channel::Pos => ("收款终端", "at a till"),
-            Channel::Isag => ("商户接口", "through the merchant's interface"),
+            Channel::Isag | Channel::Api => ("商户接口", "through the merchant's interface"),
         };
         let location = Some(order.location).filter(|place| self.audience != Audience::Merchant && !place.is_national());
         let values = self.values().with("channel", channel).with_text("location", location.map(template::place));
