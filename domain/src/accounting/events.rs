@@ -11,8 +11,8 @@ use crate::accounting::notes::Note;
 use crate::accounting::settlement::expected;
 use crate::accounts::transfer::Transfer;
 use crate::base::ids::{
-    AccountId, AnyId, AwardId, CallId, IssuedId, Msisdn, PaymentId, ProvinceId, RailName, SpId, TopUpId, TransferId,
-    WithdrawalId,
+    AccountId, AnyId, AwardId, CallId, IssuedId, Msisdn, OrderId, PaymentId, ProvinceId, RailName, SpId, TopUpId,
+    TransferId, WithdrawalId,
 };
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -74,6 +74,8 @@ pub(crate) enum PayableChange {
     Reversed(AnyId),
     /// Part of a captured amount is refunded.
     Refunded(AnyId),
+    /// The part of a captured hold that this order has not charged is returned.
+    RestReturned(OrderId),
 }
 
 /// Home province: records that a payment moved `amount` on the account `against`.
@@ -88,7 +90,7 @@ pub(crate) fn payment_moved(
         PayableChange::Debited | PayableChange::Captured { .. } => automatic_limits::hooks::count_purchase(state, id),
         PayableChange::Reversed(_) => automatic_limits::hooks::uncount_purchase(state, id),
         PayableChange::Refunded(_) => automatic_limits::hooks::uncount_if_refunded(state, id),
-        PayableChange::Held | PayableChange::Released => {}
+        PayableChange::Held | PayableChange::Released | PayableChange::RestReturned(_) => {}
     }
     let payment = AnyId::of(id);
     match against {
@@ -96,7 +98,10 @@ pub(crate) fn payment_moved(
             write::party_mut(state, &Counterparty::Sp(sp)).pending += match how {
                 PayableChange::Debited | PayableChange::Held => amount,
                 PayableChange::Captured { rest } => -rest,
-                PayableChange::Released | PayableChange::Reversed(_) | PayableChange::Refunded(_) => -amount,
+                PayableChange::Released
+                | PayableChange::Reversed(_)
+                | PayableChange::Refunded(_)
+                | PayableChange::RestReturned(_) => -amount,
             };
         }
         LedgerAccount::DueTo(peer) => {
@@ -110,6 +115,9 @@ pub(crate) fn payment_moved(
                 PayableChange::Reversed(reversal) => {
                     provinces::record_inbound(state, peer, ClearingKind::Reversal, reversal, amount)
                 }
+                PayableChange::RestReturned(order) => {
+                    provinces::record_inbound(state, peer, ClearingKind::Reversal, AnyId::of(order), amount)
+                }
                 PayableChange::Refunded(refund) => {
                     provinces::record_inbound(state, peer, ClearingKind::Refund, refund, amount)
                 }
@@ -120,7 +128,9 @@ pub(crate) fn payment_moved(
             let kind = match how {
                 PayableChange::Debited | PayableChange::Held => ClearingKind::Payment,
                 PayableChange::Captured { .. } => return,
-                PayableChange::Released | PayableChange::Reversed(_) => ClearingKind::Reversal,
+                PayableChange::Released | PayableChange::Reversed(_) | PayableChange::RestReturned(_) => {
+                    ClearingKind::Reversal
+                }
                 PayableChange::Refunded(_) => ClearingKind::Refund,
             };
             let number = state
@@ -149,6 +159,7 @@ pub(crate) fn wallet_payment(
     let (kind, event) = match how {
         PayableChange::Reversed(reversal) => (CdrKind::Reversal, Some(reversal)),
         PayableChange::Refunded(refund) => (CdrKind::Refund, Some(refund)),
+        PayableChange::RestReturned(_) => (CdrKind::Reversal, None),
         _ if amount == Money::ZERO => (CdrKind::Free, None),
         _ => (CdrKind::Charge, None),
     };
@@ -235,24 +246,29 @@ pub(crate) fn order_booked(state: &mut State, order: &Order) {
     if state.orders.holds.get(&order.id).is_some() {
         provinces::mark_in_flight(state, AnyId::of(order.payment), LedgerAccount::DueFrom(order.home), order.amount);
     } else {
-        provinces::record_purchase(state, order);
+        provinces::record_purchase(state, order, order.amount);
     }
 }
 
 /// Serving province: records the response to a capture. For an order being reversed, nothing may have been captured.
-pub(crate) fn on_capture_response(state: &mut State, order: &Order) {
+///
+/// `rest` is the part of the hold that was not charged, in fen. If the response has a day for its return, the home
+/// province had captured the whole hold, and both provinces have two entries.
+pub(crate) fn on_capture_response(state: &mut State, order: &Order, rest: Money) {
     let is_in_use = state.entry.notes.days.purchase.is_some() || order.status != OrderStatus::Reversing;
     if is_in_use && provinces::clear_in_flight(state, AnyId::of(order.payment)) {
         // As for a reversal, a response without a day is from a home province that has lost the payment.
         state.entry.notes.days.purchase.get_or_insert(state.accounting.days.open.day);
-        provinces::record_purchase(state, order);
+        let returned = state.entry.notes.days.event.map_or(Money::ZERO, |_| rest);
+        provinces::record_purchase(state, order, order.amount + returned);
+        provinces::record_return(state, order, ClearingKind::Reversal, AnyId::of(order.id), returned);
     }
 }
 
 /// Serving province: records a refund that the home province has completed.
 pub(crate) fn on_refund_response(state: &mut State, order: &Order, refund: AnyId, amount: Money) {
     write::party_mut(state, &Counterparty::Sp(order.sp)).pending -= amount;
-    on_capture_response(state, order);
+    on_capture_response(state, order, Money::ZERO);
     provinces::record_return(state, order, ClearingKind::Refund, refund, amount);
 }
 
@@ -268,7 +284,7 @@ pub(crate) fn on_reversal_response(state: &mut State, order: &Order) {
         if day.is_none() {
             return;
         }
-        provinces::record_purchase(state, order);
+        provinces::record_purchase(state, order, order.amount);
     }
     // A home province that has lost the payment in a restore has no entry, and names no day. The comparison can repair
     // our entry only if it has one.

@@ -48,6 +48,9 @@ fn reference_in(state: &State, command: &Command) -> Option<NaturalKey> {
             let reference = **purchase.reference.as_ref()?;
             NaturalKey::Reference(state.product(purchase.product)?.terms().sp, reference)
         }
+        Command::ChargeReservation(charge) => {
+            NaturalKey::Reference(state.order(charge.order)?.sp, **charge.reference.as_ref()?)
+        }
         Command::ReverseSale(sale) => NaturalKey::Reference(state.terminal(sale.terminal)?.terms.sp, sale.reference),
         _ => return None,
     })

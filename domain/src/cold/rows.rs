@@ -155,6 +155,7 @@ fn gather(state: &mut State, ids: Ids, part: Part, mode: Mode, to: &mut impl FnM
             EvictedRow::Payment(row) if row.id.bits() == ids.key => {
                 let refunds = row.refunds.iter().map(|(id, _)| id.bits());
                 events.extend(refunds.chain(row.reversal.map(IssuedId::bits)).chain([ids.key]));
+                events.extend(row.order.filter(|_| row.is_rest_returned).map(IssuedId::bits));
             }
             EvictedRow::IncomingTransfer(_) => events.push(ids.key),
             EvictedRow::Award(row) => naturals.push(NaturalKey::Award(row.key)),

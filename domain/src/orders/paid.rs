@@ -5,6 +5,7 @@ use mpss_mutants::{Mutant, is_planted};
 use crate::accounting::events as accounting;
 use crate::accounts::movement;
 use crate::base::ids::EffectId;
+use crate::base::money::Money;
 use crate::base::time::LogTime;
 use crate::controls::Permit;
 use crate::fulfilment::lottery::draws;
@@ -57,7 +58,7 @@ pub(crate) fn delivered(state: &mut State, order: &mut Order) {
         accounting::note_product_details(state, order);
         payment_calls::capture_held(state, payment, amount);
     } else {
-        request_capture(state, order);
+        request_capture(state, order, Money::ZERO);
     }
 }
 
@@ -85,10 +86,11 @@ pub(crate) fn order_paid(state: &mut State, order: &mut Order, delivery_deadline
     state.timers.insert(Timer::new(order.deliver_by, TimerKind::DeliveryDeadline(order.id)), ());
 }
 
-/// Requests the home province to capture the order's hold, if there is one and no capture is pending.
-pub(crate) fn request_capture(state: &mut State, order: &Order) {
+/// Requests the home province to capture the order's hold, if there is one and no capture is pending. `rest` is the
+/// part of the hold that was not charged, in fen.
+pub(crate) fn request_capture(state: &mut State, order: &Order, rest: Money) {
     if state.orders.holds.get(&order.id).is_some_and(|effect| *effect == EffectId(0)) {
-        let effect = state.add_effect(Effect::CapturePayment { order: order.id, home: order.home });
+        let effect = state.add_effect(Effect::CapturePayment { order: order.id, home: order.home, rest });
         state.orders.holds.insert(order.id, effect);
     }
 }

@@ -294,11 +294,12 @@ pub struct CapturePayment {
 }
 
 /// Captures all or part of the hold of an order that another province delivered. Idempotent, and does nothing if the
-/// payment was reversed in the meantime.
+/// payment was reversed in the meantime. If the hold's timer has captured more, the difference is returned, once.
 ///
 /// # Errors
 /// In this order: [`Refusal::PaymentNotFound`]; [`Refusal::PaymentMismatch`] for this province's own orders;
-/// [`Refusal::AmountOutOfRange`] if the amount is not positive or exceeds the hold.
+/// [`Refusal::AmountOutOfRange`] if the amount is not positive, exceeds the hold or is less than was refunded;
+/// [`Refusal::QuotaExceeded`].
 pub(crate) fn capture_payment(
     state: &mut State,
     &CapturePayment { payment: id, amount }: &CapturePayment,
@@ -307,12 +308,20 @@ pub(crate) fn capture_payment(
     if payment.serving == state.province {
         return Err(Refusal::PaymentMismatch);
     }
-    let (held, status) = (payment.amount, payment.status);
+    let &Payment { amount: held, refunded, serving, status, is_rest_returned, .. } = payment;
     let amount = amount.unwrap_or(held);
-    if status == PaymentStatus::Reserved && (!amount.is_positive() || amount > held) {
-        return Err(Refusal::AmountOutOfRange);
+    match status {
+        PaymentStatus::Reserved if !amount.is_positive() || amount > held => return Err(Refusal::AmountOutOfRange),
+        PaymentStatus::Reserved => payment_calls::capture_held(state, id, amount),
+        PaymentStatus::Captured | PaymentStatus::PartlyRefunded if amount < held && !is_rest_returned => {
+            if !amount.is_positive() || amount < refunded {
+                return Err(Refusal::AmountOutOfRange);
+            }
+            partner_returns::take_quota(state, Owner::Province(serving), id, held - amount)?;
+            payment_calls::return_rest(state, id, amount);
+        }
+        _ => {}
     }
-    payment_calls::capture_held(state, id, amount);
     Ok(Outcome::Done)
 }
 

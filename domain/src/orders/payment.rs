@@ -84,6 +84,8 @@ pub struct Payment {
     pub refunds: Vec<(RefundId, Money)>,
     /// The version of this province's policy at the decision.
     pub policy_version: u32,
+    /// Whether a partial charge has reduced `amount` after the hold was captured.
+    pub is_rest_returned: bool,
 }
 
 impl Payment {

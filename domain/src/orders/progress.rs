@@ -96,5 +96,6 @@ pub(crate) fn payment_decided(state: &State, id: PaymentId, serving: ProvinceId,
         reversal: None,
         refunds: Vec::new(),
         policy_version: state.policy_version(),
+        is_rest_returned: false,
     }
 }

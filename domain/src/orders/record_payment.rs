@@ -3,10 +3,12 @@
 
 use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::orders;
 use crate::orders::{OrderEvent, OrderStatus, ReversalReason, reversal};
 use crate::state::State;
+use crate::state::effect::Effect;
 use crate::state::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
@@ -118,8 +120,12 @@ pub(crate) fn record_capture(
     state.order(id).ok_or(Refusal::OrderNotFound)?;
     if let Some(effect) = state.orders.holds.get(&id).copied().filter(|effect| *effect != EffectId(0)) {
         state.orders.holds.remove(&id);
+        let rest = match state.effect(effect).map(|row| &row.effect) {
+            Some(&Effect::CapturePayment { rest, .. }) => rest,
+            _ => Money::ZERO,
+        };
         state.remove_effect(effect);
-        orders::progress::change_order(state, id, |state, order| accounting::on_capture_response(state, order));
+        orders::progress::change_order(state, id, |state, order| accounting::on_capture_response(state, order, rest));
     }
     Ok(Outcome::Order(id))
 }

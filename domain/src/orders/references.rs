@@ -42,7 +42,7 @@ pub(crate) fn check_unused(state: &State, sp: SpId, purchase: &Purchase) -> Resu
     Err(Refusal::ReferenceUsed(is_visible.then_some(order.id)))
 }
 
-/// Stores the reference of a new order. Must precede the order's events, which carry it.
+/// Stores the reference of an order that has none. Only the order's later events carry it.
 pub(crate) fn record(state: &mut State, order: &Order, reference: OrderReference) {
     state.orders.references.insert(order.id, reference);
     state.orders.by_reference.insert((order.sp, reference, order.id), ());

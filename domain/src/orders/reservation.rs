@@ -11,13 +11,14 @@
 use crate::accounting::events as accounting;
 use crate::base::ids::{EffectId, OrderId, PaymentId};
 use crate::base::money::Money;
+use crate::base::order_reference::OrderReference;
 use crate::base::refusal::Refusal;
 use crate::compliance::merchants::limits;
 use crate::controls::MovementKind;
 use crate::controls::step::{MovementRequest, Party};
 use crate::fulfilment::pin_cards;
 use crate::orders;
-use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason, reversal};
+use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason, references, reversal};
 use crate::products::Terms;
 use crate::rails::payment_calls;
 use crate::state::State;
@@ -70,6 +71,8 @@ pub struct ChargeReservation {
     /// Result of [`State::check_chargeable`] in another home province. `None` if the order is local, or was not
     /// reserved when the request arrived.
     pub home_check: Option<Result<(), Refusal>>,
+    /// The SP's reference for the order. Ignored if the order has one.
+    pub reference: Option<Box<OrderReference>>,
 }
 
 /// The part of a reservation that its SP charges.
@@ -109,10 +112,10 @@ impl ReservedPart {
 /// # Errors
 /// In this order: [`Refusal::OrderNotFound`]; [`Refusal::AlreadyReversed`]; [`Refusal::WrongOrderStatus`];
 /// [`Refusal::AmountOutOfRange`] for nothing or more than is reserved; [`Refusal::AmountNotOpen`]; the controls of the charge;
-/// [`Refusal::WholeUnitsOnly`] for a partial charge of vault cards.
+/// [`Refusal::WholeUnitsOnly`] for a partial charge of vault cards; [`Refusal::ReferenceUsed`].
 pub(crate) fn charge_reservation(
     state: &mut State,
-    &ChargeReservation { order: id, part, home_check }: &ChargeReservation,
+    &ChargeReservation { order: id, part, home_check, ref reference }: &ChargeReservation,
 ) -> Result<Outcome, Refusal> {
     let order = state.order(id).ok_or(Refusal::OrderNotFound)?;
     match order.status {
@@ -139,12 +142,20 @@ pub(crate) fn charge_reservation(
     if is_partial && pin_cards::reservation::is_from_vault(state, id) {
         return Err(Refusal::WholeUnitsOnly);
     }
+    let reference = reference.as_deref().copied().filter(|_| state.reference_of(id).is_none());
+    if let Some(other) = reference.and_then(|reference| state.order_by_reference(order.sp, reference)) {
+        return Err(Refusal::ReferenceUsed(Some(other.id)));
+    }
 
     // All checks have passed; nothing below may fail.
     orders::progress::change_order(state, id, |state, order| {
+        if let Some(reference) = reference {
+            references::record(state, order, reference);
+        }
+        let rest = order.amount - charged;
         orders::progress::end_wait(state, order);
         order.quantity = quantity;
-        limits::release(state, order, order.amount - charged);
+        limits::release(state, order, rest);
         order.amount = charged;
         orders::progress::order_event(state, order, OrderEvent::Charged(charged));
         if order.home == state.province {
@@ -157,7 +168,7 @@ pub(crate) fn charge_reservation(
         } else {
             state.orders.holds.insert(id, EffectId(0));
             if is_partial {
-                orders::paid::request_capture(state, order);
+                orders::paid::request_capture(state, order, rest);
             }
             orders::paid::book_payment(state, order);
         }

@@ -133,18 +133,60 @@ pub(crate) fn capture_held(state: &mut State, id: PaymentId, amount: Money) {
         rails::calls::add_call(state, Permit::CAPTURE, row.rail, CallStep::Capture, Subject::Payment(id), amount, hold);
     } else if rest.is_positive() {
         // This rail debited the full amount, so refund the uncaptured part.
-        movement::post(state, Permit::COMPENSATION, reason, row.against, LedgerAccount::RailReturning(row.rail), rest);
-        let original_debit = debit_call(state, id).map(crate::rails::call::Call::as_original);
-        rails::calls::add_call(
-            state,
-            Permit::COMPENSATION,
-            row.rail,
-            CallStep::Refund,
-            Subject::Remainder(id),
-            rest,
-            original_debit,
-        );
+        refund_rest(state, id, &row, rest);
     }
+}
+
+/// Refunds the part of a hold that a rail has debited or captured, but the order has not charged.
+fn refund_rest(state: &mut State, id: PaymentId, row: &RailPayment, rest: Money) {
+    let reason = PostingReason::Reversal(order_of(state.payment(id).expect("the caller has found it")));
+    movement::post(state, Permit::COMPENSATION, reason, row.against, LedgerAccount::RailReturning(row.rail), rest);
+    let original = debit_call(state, id).map(crate::rails::call::Call::as_original);
+    rails::calls::add_call(
+        state,
+        Permit::COMPENSATION,
+        row.rail,
+        CallStep::Refund,
+        Subject::Remainder(id),
+        rest,
+        original,
+    );
+}
+
+/// Reduces another province's captured payment to the `charged` amount, and returns the rest to the payer. The payment
+/// can then be reversed or refunded as if only that amount had been captured.
+pub(crate) fn return_rest(state: &mut State, id: PaymentId, charged: Money) {
+    let payment = state.orders.payments.get_mut(&id).expect("the caller has found it");
+    let rest = payment.amount - charged;
+    payment.amount = charged;
+    payment.is_rest_returned = true;
+    if payment.refunded == charged {
+        payment.status = PaymentStatus::Refunded;
+    }
+    let order = order_of(payment);
+    let account = account_of(payment);
+    let against = LedgerAccount::DueTo(payment.serving);
+    if let Some(row) = state.rails.payments.get(&id).cloned() {
+        uncount_payment(state, id, rest);
+        accounting::payment_moved(state, id, against, PayableChange::RestReturned(order), rest);
+        refund_rest(state, id, &row, rest);
+        return;
+    }
+    let day = bills::count::counted_day(state, id);
+    bills::count::uncount_bill(state, id, rest);
+    debit_count::uncount_payment(state, id, rest);
+    let reversal = Movement {
+        permit: Permit::COMPENSATION,
+        step: Step::Reverse(day),
+        amount: rest,
+        reason: PostingReason::Reversal(order),
+        against,
+        counterparty: None,
+        open_orders: OpenOrders::Same,
+    };
+    let balance = movement::move_money(state, account, reversal);
+    accounting::wallet_payment(state, id, against, PayableChange::RestReturned(order), rest);
+    sms::notify::notify_owner(state, account, SmsContent::Refunded { order, amount: rest, balance });
 }
 
 /// Captures a hold in full when its timer fires. Without a reversal by then, the order counts as delivered.

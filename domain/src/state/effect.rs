@@ -115,6 +115,8 @@ pub enum Effect {
         order: OrderId,
         /// Home province of the payer.
         home: ProvinceId,
+        /// The part of the hold that was not charged, in fen.
+        rest: Money,
     },
     /// Requests the winner's home province to credit an award; retried until there is a response.
     CreditAward {

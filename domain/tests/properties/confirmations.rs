@@ -243,6 +243,7 @@ impl Fixture {
                     order: requested.order,
                     part: command::ReservedPart::Units(pieces),
                     home_check: None,
+                    reference: None,
                 }));
                 let may =
                     matches!(requested.status, ModelStatus::Held { .. }) && (1..=requested.pieces).contains(&pieces);

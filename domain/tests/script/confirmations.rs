@@ -74,6 +74,7 @@ impl Runner {
                     (None, None) => command::ReservedPart::All,
                 },
                 home_check: step.get("home").map(parse_result).transpose()?,
+                reference: step.get("ref").map(super::compliance_tills::reference).transpose()?.map(Box::new),
             }),
             command => Command::Confirm(command::Confirm {
                 msisdn: self.msisdn(step.name(0)?)?,

@@ -57,14 +57,14 @@ fn plausible(state: &State, named: Option<BusinessDay>) -> Option<BusinessDay> {
     named.filter(|day| *day <= today.next() && today.0.saturating_sub(day.0) <= 366)
 }
 
-/// Writes the entry for an order's payment, under the day in the home province's response.
-pub(crate) fn record_purchase(state: &mut State, order: &Order) {
+/// Writes the entry for an order's payment of `amount` fen, under the day in the home province's response.
+pub(crate) fn record_purchase(state: &mut State, order: &Order, amount: Money) {
     let named = plausible(state, state.entry.notes.days.purchase);
     let day = named.unwrap_or(state.open_day());
-    if order.amount.is_positive() && day != order.payment.issued_at().business_day() {
+    if amount.is_positive() && day != order.payment.issued_at().business_day() {
         state.accounting.clearing.response_days.insert(order.payment.bits(), day);
     }
-    record_outbound(state, order.home, ClearingKind::Purchase, AnyId::of(order.payment), order.amount, named);
+    record_outbound(state, order.home, ClearingKind::Purchase, AnyId::of(order.payment), amount, named);
 }
 
 /// Writes the entry for an order's refund or reversal, never under an earlier day than its payment. The home province

@@ -47,4 +47,10 @@ impl State {
         let day = |bits: u64| self.accounting.clearing.response_days.get(&bits).copied();
         ClearingDays { purchase: payment.and_then(|id| day(id.bits())), event: event.and_then(|id| day(id.bits())) }
     }
+
+    /// Returns the id of the entry by which this province has returned the uncharged rest of a captured hold, if any.
+    #[must_use]
+    pub fn returned_rest(&self, payment: PaymentId) -> Option<AnyId> {
+        self.payment(payment).filter(|row| row.is_rest_returned)?.order.map(AnyId::of)
+    }
 }

@@ -31,7 +31,8 @@ const COUNTED_YUAN_MIN: u32 = 100;
 pub struct UnpairedEvent {
     /// Kind of the clearing entry.
     pub kind: ClearingKind,
-    /// The payment, reversal, refund, transfer or award; issued by this province.
+    /// The payment, reversal, refund, transfer or award, or the order whose uncharged rest was returned; issued by this
+    /// province.
     pub id: AnyId,
     /// The amount, in fen.
     pub amount: Money,
@@ -62,6 +63,7 @@ impl State {
         };
         self.accounting.clearing.in_flight.get(&id).is_some()
             || id.as_id::<RefundId>().is_some_and(|refund| self.orders.refund_effects.get(&refund).is_some())
+            || id.as_id::<OrderId>().is_some_and(|order| self.awaits_capture(order))
             || id.as_id::<AwardId>().and_then(|award| self.award(award)).is_some_and(|award| !award.status.is_final())
             || order_of(self, id).is_some_and(|order| {
                 !order.status.is_final() && (!order.booked && order.status != OrderStatus::Delivering)

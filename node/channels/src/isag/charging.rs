@@ -3,7 +3,7 @@
 //!
 //! The SP's `referenceCode` is the idempotency key: with the same content it gets the same response, with
 //! other content it is refused. `reserveAmount` has no reference code, so its key is the header's `transactionId` or,
-//! without one, its time stamp. The `referenceCode` of `chargeAmount` is also the reference of its order.
+//! without one, its time stamp. The `referenceCode` of a charge is also the reference of its order.
 
 use mpss_core::caller::{Caller, CallerRequest};
 use mpss_core::request_error::{RequestError, accepted};
@@ -11,7 +11,9 @@ use mpss_core::serving::ChargeRequest;
 use mpss_domain::cold::{ColdRef, NaturalKey};
 use mpss_domain::command::ReservedPart;
 use mpss_domain::orders::OrderEvent;
-use mpss_domain::{AccountSelector, Channel, Money, Order, OrderId, Outcome, ProductId, Reply, Request, State};
+use mpss_domain::{
+    AccountSelector, Channel, Money, Msisdn, Order, OrderId, OrderReference, Outcome, ProductId, Reply, Request, State,
+};
 use mpss_gateways::isag_sps::IsagSp;
 use mpss_http::validation::field::QUANTITY_MAX;
 use sha2::{Digest, Sha256};
@@ -81,7 +83,8 @@ impl Charging<'_> {
                     None => ReservedPart::All,
                 };
                 let request = self.request(&Name::Reference(reference), operation);
-                or_fault(self.isag.purchases.capture(request, order.id, part).await)?;
+                let reference = order_reference(reference)?;
+                or_fault(self.isag.purchases.capture(request, order.id, part, reference).await)?;
                 Ok(None)
             }
             Operation::ReleaseReservation { reservation } => {
@@ -104,8 +107,8 @@ impl Charging<'_> {
         let (Operation::ChargeAmount { user, .. } | Operation::ReserveAmount { user, .. }) = operation else {
             unreachable!("only these two start a purchase")
         };
-        let payer = self.header.fee_address.as_deref().map(str::parse);
-        if payer.is_some_and(|payer| payer != Ok(user.0)) {
+        let payer = self.header.fee_address.as_deref().map(Msisdn::parse_lenient);
+        if payer.is_some_and(|payer| payer != Some(user.0)) {
             // The payer must be the subscriber who confirms.
             return Err(Fault::input("FA"));
         }
@@ -129,9 +132,7 @@ impl Charging<'_> {
                 let product = product?;
                 let (price, has_open_amount) = price.ok_or_else(|| Fault::input("charge.code"))?;
                 let reference = match operation {
-                    Operation::ChargeAmount { reference, .. } => {
-                        Some(Box::new(reference.parse().map_err(|_| Fault::input("referenceCode"))?))
-                    }
+                    Operation::ChargeAmount { reference, .. } => Some(order_reference(reference)?),
                     _ => None,
                 };
                 let charge_request = ChargeRequest {
@@ -257,6 +258,11 @@ pub(super) fn digest(parts: &[&[u8]]) -> [u8; 32] {
         digest.update(part);
     }
     digest.finalize().into()
+}
+
+/// Parses a reference code as the reference of an order.
+fn order_reference(code: &str) -> Result<Box<OrderReference>, Fault> {
+    code.parse().map(Box::new).map_err(|_| Fault::input("referenceCode"))
 }
 
 /// Converts a refusal or an error to a fault.

@@ -8,7 +8,7 @@ use mpss_core::request_error::RequestError;
 use mpss_core::serving::{ChargeRequest, Serving};
 use mpss_domain::command::ReservedPart;
 use mpss_domain::orders::OrderEvent;
-use mpss_domain::{Order, OrderId, Refusal, Reply, State};
+use mpss_domain::{Order, OrderId, OrderReference, Refusal, Reply, State};
 use mpss_runtime::BoxFuture;
 
 /// Status of a purchase.
@@ -30,12 +30,13 @@ pub(crate) trait Purchases: Send + Sync + 'static {
     /// Waits until the purchase is decided or `timeout` elapses, and returns its status.
     fn decided(&self, order: OrderId, timeout: Duration) -> BoxFuture<'_, PurchaseStatus>;
 
-    /// Captures a part of the hold of an order and releases the rest.
+    /// Captures a part of the hold of an order and releases the rest. An order without a reference gets `reference`.
     fn capture(
         &self,
         request: CallerRequest,
         order: OrderId,
         part: ReservedPart,
+        reference: Box<OrderReference>,
     ) -> BoxFuture<'_, Result<Reply, RequestError>>;
 
     /// Releases the hold of an order.
@@ -63,8 +64,9 @@ impl Purchases for ServingPurchases {
         request: CallerRequest,
         order: OrderId,
         part: ReservedPart,
+        reference: Box<OrderReference>,
     ) -> BoxFuture<'_, Result<Reply, RequestError>> {
-        Box::pin(self.serving.charge_reservation(request, order, part))
+        Box::pin(self.serving.charge_reservation(request, order, part, Some(reference)))
     }
 
     fn release(&self, request: CallerRequest, order: OrderId) -> BoxFuture<'_, Result<Reply, RequestError>> {

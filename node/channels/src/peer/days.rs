@@ -39,7 +39,9 @@ impl Subject {
         };
         let days = state.clearing_days(payment, Some(event));
         let capture_by = if let Self::Payment(payment) = self { state.capture_by(payment) } else { None };
+        let rest = if let Self::Payment(payment) = self { state.returned_rest(payment) } else { None };
         NamedDays {
+            rest_day: state.clearing_days(None, rest).event.map(|day| day.to_string()),
             capture_by_ms: capture_by.map(|at| at.0),
             clearing_day: days.event.map(|day| day.to_string()),
             purchase_day: days.purchase.map(|day| day.to_string()),

@@ -121,7 +121,7 @@ pub(super) async fn step(
         Effect::ReversePayment { order, home } => driver.reverse(order, home).await,
         Effect::RefundPayment { order, refund, amount, home } => driver.refund(order, home, refund, amount).await,
         Effect::CreditTransfer { transfer, payee_home } => driver.credit(transfer, payee_home).await,
-        Effect::CapturePayment { order, home } => driver.capture(order, home).await,
+        Effect::CapturePayment { order, home, .. } => driver.capture(order, home).await,
         Effect::CreditAward { award, home } => driver.credit_award(award, home).await,
         Effect::ReportDispute { .. } | Effect::ReportChargeback { .. } => Box::pin(driver.report(row)).await,
         Effect::Call { call, rail } => driver.call(row.id, call, rail).await,
@@ -340,9 +340,13 @@ impl Step<'_> {
     async fn reverse(&self, id: OrderId, home: ProvinceId) -> Result<(), RetryReason> {
         let query = |state: &State| {
             let order = state.order(id).filter(|order| order.status == OrderStatus::Reversing)?;
-            Some((order.payment, order.reversal()?.0))
+            Some((order.payment, order.reversal()?.0, was_reserved(order) && state.awaits_capture(id)))
         };
-        let Some((payment, reversal)) = self.context.replica.read(query) else { return Ok(()) };
+        let Some((payment, reversal, needs_capture)) = self.context.replica.read(query) else { return Ok(()) };
+        // The home province may have captured the whole hold, and would clear its reversal for that amount.
+        if needs_capture {
+            Box::pin(self.capture(id, home)).await?;
+        }
         let span = tracing::info_span!("reverse", order_id = %id, payment_id = %payment, %home);
         async {
             match self.exchange.request().reverse(home, payment, reversal, id).await? {

@@ -85,7 +85,7 @@ impl Serving {
         self.context.replica.wait_for(timeout, decided).await
     }
 
-    /// Charges a part of a reservation and releases the rest.
+    /// Charges a part of a reservation and releases the rest. An order without a reference gets `reference`.
     ///
     /// # Errors
     /// [`RequestError`] if the request is refused or cannot be committed, or the home province does not respond.
@@ -94,9 +94,10 @@ impl Serving {
         request: CallerRequest,
         order: OrderId,
         part: ReservedPart,
+        reference: Option<Box<OrderReference>>,
     ) -> Result<Reply, RequestError> {
         let home_check = self.check_payer_at_home(order).await?;
-        let charge = Command::ChargeReservation(command::ChargeReservation { order, part, home_check });
+        let charge = Command::ChargeReservation(command::ChargeReservation { order, part, home_check, reference });
         self.propose(&request, charge).await
     }
 

@@ -442,12 +442,13 @@ async fn reservation_captures_only_the_charged_amount() {
     assert_eq!(node.serving.until_decided(id, RAIL_WAIT).await, Some(OrderStatus::Reserved));
     let request = node.request();
     node.peers.behave(HomeFaults::Unreachable);
-    let unchecked = node.serving.charge_reservation(request.clone(), id, command::ReservedPart::Units(2)).await;
+    let unchecked = node.serving.charge_reservation(request.clone(), id, command::ReservedPart::Units(2), None).await;
     assert!(matches!(unchecked, Err(RequestError::Unavailable(_))), "{unchecked:?}");
     node.peers.behave(HomeFaults::Responds);
-    let charged = node.serving.charge_reservation(request.clone(), id, command::ReservedPart::Units(2)).await.unwrap();
+    let charged =
+        node.serving.charge_reservation(request.clone(), id, command::ReservedPart::Units(2), None).await.unwrap();
     assert_eq!(
-        node.serving.charge_reservation(request, id, command::ReservedPart::Units(2)).await.unwrap(),
+        node.serving.charge_reservation(request, id, command::ReservedPart::Units(2), None).await.unwrap(),
         Reply { replayed: true, ..charged }
     );
     let payment = reserved.payment.to_string();
@@ -463,22 +464,47 @@ async fn reservation_captures_only_the_charged_amount() {
     assert_eq!(node.peers.records().payments[&reserved.payment.to_string()].0, RemotePaymentStatus::Reversed);
 }
 
-#[tokio::test(start_paused = true)]
-async fn refund_of_a_partly_charged_reservation_does_not_overtake_its_capture() {
-    let node = TestNode::start().await;
+/// Delivers an order that has charged 30 fen of its reservation, and returns it while its capture awaits a retry.
+async fn partly_charged_order(node: &TestNode) -> OrderId {
     let product = node.open_amount_product(Scope::Roaming).await;
     let reply = node.serving.place_order(node.request(), confirmed_order(product, 1, true)).await.unwrap();
     let id = order_of(&reply);
-    let _actors = node.actors().await;
-    let payment = until(&node, id, status(OrderStatus::Reserved)).await.payment.to_string();
+    until(node, id, status(OrderStatus::Reserved)).await;
     node.peers.behave(HomeFaults::Unreachable);
     let part = command::ReservedPart::Amount(Money::fen(30));
-    node.propose(Command::ChargeReservation(command::ChargeReservation { order: id, part, home_check: Some(Ok(())) }))
-        .await;
-    until(&node, id, status(OrderStatus::Delivered)).await;
+    node.propose(Command::ChargeReservation(command::ChargeReservation {
+        order: id,
+        part,
+        home_check: Some(Ok(())),
+        reference: None,
+    }))
+    .await;
+    until(node, id, status(OrderStatus::Delivered)).await;
     // The capture now waits for its next attempt.
     node.peers.until("the capture fails", |books| books.calls.iter().any(|call| call.ends_with("/capture"))).await;
     node.peers.behave(HomeFaults::Responds);
+    id
+}
+
+#[tokio::test(start_paused = true)]
+async fn reversal_of_a_partly_charged_reservation_does_not_overtake_its_capture() {
+    let node = TestNode::start().await;
+    let _actors = node.actors().await;
+    let id = partly_charged_order(&node).await;
+    let reason = mpss_domain::orders::ReversalReason::SpRequested;
+    node.propose(Command::ReverseOrder(command::ReverseOrder { order: id, reason, note: String::new() })).await;
+    until(&node, id, status(OrderStatus::Reversed)).await;
+    let calls = node.peers.records().calls;
+    let captures_first = calls.iter().take_while(|call| !call.contains("/revers"));
+    assert!(captures_first.filter(|call| call.ends_with("/capture")).count() >= 2, "{calls:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn refund_of_a_partly_charged_reservation_does_not_overtake_its_capture() {
+    let node = TestNode::start().await;
+    let _actors = node.actors().await;
+    let id = partly_charged_order(&node).await;
+    let payment = node.order(id).payment.to_string();
     node.propose(Command::RefundOrder(command::RefundOrder { order: id, amount: Money::fen(10), note: String::new() }))
         .await;
     until(&node, id, status(OrderStatus::PartlyRefunded)).await;
@@ -497,7 +523,7 @@ async fn reservation_unknown_to_restored_home_province_is_not_charged() {
     let _actors = node.actors().await;
     let reserved = until(&node, id, status(OrderStatus::Reserved)).await;
     node.peers.insert_payment(&reserved.payment.to_string(), RemotePaymentStatus::Unknown, None);
-    let result = node.serving.charge_reservation(node.request(), id, command::ReservedPart::Units(1)).await;
+    let result = node.serving.charge_reservation(node.request(), id, command::ReservedPart::Units(1), None).await;
     assert!(matches!(result, Err(RequestError::Refused { refusal: Refusal::PaymentNotFound, .. })), "{result:?}");
     node.serving.release_reservation(node.request(), id).await.unwrap();
     until(&node, id, status(OrderStatus::Reversed)).await;

@@ -74,6 +74,7 @@ impl Decision {
             refunds: self.refunds.clone(),
             // The reference does not see every change of the policy, so the version is not compared.
             policy_version: 0,
+            is_rest_returned: false,
         }
     }
 

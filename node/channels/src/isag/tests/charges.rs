@@ -164,7 +164,7 @@ async fn charge_needs_a_product_and_a_matching_amount() {
     };
     let payer = |msisdn| format!("<FA>tel:+86{msisdn}</FA>");
     assert_eq!(sent(&payer(local(2)), &fixture.code()).await.fault_line(), "SVC0002 FA");
-    sent(&format!("{}<productId>{}</productId>", payer(local(1)), fixture.product), "")
+    sent(&format!("<FA>sip:0086{}@ims.example</FA><productId>{}</productId>", local(1), fixture.product), "")
         .await
         .success("chargeAmount", &parlay_x());
 }

@@ -125,6 +125,7 @@ impl Purchases for FakePurchases {
         request: CallerRequest,
         order: OrderId,
         part: ReservedPart,
+        _: Box<mpss_domain::OrderReference>,
     ) -> BoxFuture<'_, Result<Reply, RequestError>> {
         self.end(request, order, Some(part))
     }

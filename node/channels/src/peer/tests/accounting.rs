@@ -56,6 +56,12 @@ async fn home_records_products_and_days_and_shows_each_province_its_own_entries(
     let (_, refunded) = peer.post(&format!("{PAYMENTS}/{id}/refunds"), &refund).await;
     assert_eq!([&refunded["purchase_day"], &refunded["clearing_day"]], [&day.to_string(), &day.next().to_string()]);
 
+    let capture = format!("{PAYMENTS}/{}/capture", payments[1]["payment_id"].as_str().unwrap());
+    for _ in 0..2 {
+        let (_, late) = peer.post(&capture, &json!({ "amount_fen": 1, "serving": "51" })).await;
+        assert_eq!([&late["clearing_day"], &late["rest_day"]], [&day.to_string(), &day.next().to_string()]);
+    }
+
     let (_, digests) = get(51, "51", &clearing).await;
     assert_eq!((&digests["total"]["sum_fen"], digests["buckets"].as_array().unwrap().len()), (&json!(300), 256));
     let all = format!("{clearing}/buckets/{}", (0..256).map(|bucket| bucket.to_string()).collect::<Vec<_>>().join(","));
