@@ -7,7 +7,7 @@
 //!                                             └─▶ paying: awaits a rail or a code ─▶ the SMS of the debit, or "not bought"
 //! ```
 //!
-//! The step that removes an order's row also queues its SMS, so the buyer gets exactly one. The exception is a result
+//! The step that ends an order also queues its SMS, so the buyer gets exactly one. The exception is a result
 //! that the response to the buyer's own request states: a refusal that a caller hears, or that of a step-up code.
 
 pub(crate) mod steps;
@@ -24,6 +24,9 @@ use crate::base::time::LogTime;
 
 /// Time after which an open order is given up, in ms. It passes only if the node that sent the order has failed.
 pub const OPEN_MS: u64 = 120_000;
+
+/// Time for which an expired order is kept, in ms, so that a repeated step of the call learns its result.
+const EXPIRED_MS: u64 = 3_600_000;
 
 /// Identifies an order before the seller's province has given it an id; derived from the SMS or the step of the call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -46,8 +49,10 @@ pub struct PhoneOrder {
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct OpenOrder {
     order: PhoneOrder,
-    /// Log time at which it is given up.
+    /// Log time at which it is given up, or at which an expired order is removed.
     until: LogTime,
+    /// Whether its timer has given it up.
+    is_expired: bool,
     /// The reason why this province has declined its payment.
     refusal: Option<Refusal>,
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::ids::{Msisdn, PaymentId};
 use crate::base::refusal::Refusal;
-use crate::orders::by_phone::{OPEN_MS, OpenOrder, PhoneOrder, PhoneOrderKey};
+use crate::orders::by_phone::{EXPIRED_MS, OPEN_MS, OpenOrder, PhoneOrder, PhoneOrderKey};
 use crate::orders::payment::PaymentStatus;
 use crate::sms::inbound::{ReplyBySms, reply_by_sms};
 use crate::sms::reply::SmsReply;
@@ -24,10 +24,8 @@ pub struct OpenPhoneOrder {
 /// Opens an order for [`OPEN_MS`]. Does nothing if it is open.
 pub(crate) fn open(state: &mut State, &OpenPhoneOrder { key, order }: &OpenPhoneOrder) -> Outcome {
     if state.orders.by_phone.open.get(&key).is_none() {
-        let row = OpenOrder { order, until: state.now.plus_ms(OPEN_MS), refusal: None };
-        state.timers.insert(Timer::new(row.until, TimerKind::PhoneOrderExpiry(key)), ());
-        state.entry.digest.feed(&(key, row));
-        state.orders.by_phone.open.insert(key, row);
+        let row = OpenOrder { order, until: state.now.plus_ms(OPEN_MS), is_expired: false, refusal: None };
+        insert_open(state, key, row);
     }
     Outcome::Done
 }
@@ -43,19 +41,24 @@ pub struct ClosePhoneOrder {
     pub is_spoken: bool,
 }
 
-/// Gives up an order that is still open. Does nothing if its payment was accepted or its timer has fired.
+/// Gives up an order that is still open. Does nothing if its payment was accepted, and sends no second SMS if
+/// it has expired.
 pub(crate) fn close(state: &mut State, &ClosePhoneOrder { key, reason, is_spoken }: &ClosePhoneOrder) -> Outcome {
     let Some(row) = remove_open(state, key) else { return Outcome::Done };
     let reason = row.refusal.unwrap_or(reason);
-    if !is_spoken {
+    if !is_spoken && !row.is_expired {
         report(state, row.order, reason);
     }
     Outcome::PhoneOrderRefused(reason)
 }
 
-/// Gives up an open order whose timer has fired.
+/// Gives up an open order whose timer has fired, or removes an expired one.
 pub(crate) fn expire(state: &mut State, key: PhoneOrderKey) {
-    close(state, &ClosePhoneOrder { key, reason: Refusal::Unresolved, is_spoken: false });
+    let Some(row) = remove_open(state, key).filter(|row| !row.is_expired) else { return };
+    let reason = row.refusal.unwrap_or(Refusal::Unresolved);
+    report(state, row.order, reason);
+    let until = state.now.plus_ms(EXPIRED_MS);
+    insert_open(state, key, OpenOrder { until, is_expired: true, refusal: Some(reason), ..row });
 }
 
 /// Checks that a payment of `payer` may be made for an order.
@@ -63,7 +66,7 @@ pub(crate) fn expire(state: &mut State, key: PhoneOrderKey) {
 /// # Errors
 /// [`Refusal::AlreadyReversed`] unless it is open: the buyer may have been told that nothing was bought.
 pub(crate) fn check_open(state: &State, key: PhoneOrderKey, payer: Msisdn) -> Result<(), Refusal> {
-    let is_open = state.orders.by_phone.open.get(&key).is_some_and(|row| row.order.msisdn == payer);
+    let is_open = state.orders.by_phone.open.get(&key).is_some_and(|row| !row.is_expired && row.order.msisdn == payer);
     if is_open { Ok(()) } else { Err(Refusal::AlreadyReversed) }
 }
 
@@ -76,7 +79,7 @@ pub(crate) fn payment_requested(state: &mut State, key: PhoneOrderKey, payment: 
         }
         Some(refusal) if refusal.is_transient() => {}
         Some(refusal) => {
-            if let Some(row) = state.orders.by_phone.open.get_mut(&key) {
+            if let Some(row) = state.orders.by_phone.open.get_mut(&key).filter(|row| !row.is_expired) {
                 row.refusal = Some(refusal);
                 state.entry.digest.feed(&(key, refusal));
             }
@@ -129,6 +132,12 @@ pub(crate) fn check_phone_orders(state: &State) -> Result<(), String> {
 fn is_undecided(state: &State, payment: PaymentId) -> bool {
     state.confirmation(payment).is_some()
         || state.payment(payment).is_some_and(|payment| payment.status == PaymentStatus::Pending)
+}
+
+fn insert_open(state: &mut State, key: PhoneOrderKey, row: OpenOrder) {
+    state.timers.insert(Timer::new(row.until, TimerKind::PhoneOrderExpiry(key)), ());
+    state.entry.digest.feed(&(key, row));
+    state.orders.by_phone.open.insert(key, row);
 }
 
 fn remove_open(state: &mut State, key: PhoneOrderKey) -> Option<OpenOrder> {

@@ -12,7 +12,7 @@
 
 use mpss_domain::accounts::Language;
 use mpss_domain::command::SmsCommandKind;
-use mpss_domain::sms::inbound::ReceivedAt;
+use mpss_domain::sms::arrival::ReceivedAt;
 use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{
@@ -89,10 +89,12 @@ struct Inbound<'a> {
 enum Step {
     /// The operation itself.
     Execute,
+    /// The refusal of a stale SMS. It has the key of `Execute`, so at most one of the two applies.
+    Expire,
     /// The reply.
     Reply,
-    /// The reply to a later repetition of the same SMS.
-    RepeatedReply,
+    /// The reply to a later repetition of the same SMS, with that repetition's request id.
+    RepeatedReply(Option<RequestId>),
     /// The reply to the same SMS under the same id, with this other time.
     ReplyAt(LogTime),
 }
@@ -151,6 +153,10 @@ impl SmsCommands {
 
     /// Forwards an SMS to its sender's home province, or tells the sender why that has failed.
     async fn forward(&self, request: CallerRequest, sms: Inbound<'_>, home: ProvinceId) -> Result<Reply, RequestError> {
+        // Only a failed forward is recorded here, and its sender may have been told so.
+        if self.is_stored(request.id).await? {
+            return self.report_failed_forward(&request, sms, SmsReply::HomeElsewhere(home)).await;
+        }
         let message = SmsMessage {
             received_in: sms.received_in.to_string(),
             from: sms.from.to_string(),
@@ -168,7 +174,17 @@ impl SmsCommands {
             Err(RequestError::Unknown) if request.id.is_none() => SmsReply::OutcomeUnknown,
             Err(error) => return Err(error),
         };
-        let recorded = self.context.propose(&request, Command::RecordInboundSms(self.record(None, sms))).await?;
+        self.report_failed_forward(&request, sms, response).await
+    }
+
+    /// Records an SMS that was not forwarded, and sends `response` once.
+    async fn report_failed_forward(
+        &self,
+        request: &CallerRequest,
+        sms: Inbound<'_>,
+        response: SmsReply,
+    ) -> Result<Reply, RequestError> {
+        let recorded = self.context.propose(request, Command::RecordInboundSms(self.record(None, sms))).await?;
         if let Outcome::InboundSms { number, .. } = recorded.outcome {
             self.reply(sms, number, Step::Reply, response).await?;
         }
@@ -201,12 +217,19 @@ impl SmsCommands {
                     self.reply(sms, number, Step::Reply, SmsReply::Stale(keyword_for(&operation))).await?;
                     Verdict::Answered
                 }
-                _ if reply.replayed => self.handle_redelivery(sms, number, received_at).await?,
-                (None, Some(repetition)) => self.handle_repetition(sms, number, repetition).await?,
+                (None, Some(repetition)) if reply.replayed => {
+                    match self.resume_repetition(sms, request.id, number, repetition).await? {
+                        Verdict::Complete => self.handle_redelivery(sms, number, received_at).await?,
+                        verdict => verdict,
+                    }
+                }
+                (None, None) if reply.replayed => self.handle_redelivery(sms, number, received_at).await?,
+                (None, Some(repetition)) => self.handle_repetition(sms, request.id, number, repetition).await?,
                 (None, None) => Verdict::Complete,
             };
             if verdict == Verdict::New {
-                return self.process(Some(number), CallerRequest::without_id(request.caller), sms).await;
+                let again = CallerRequest { id: request.id.map(second_record), ..request };
+                return self.process(Some(number), again, sms).await;
             }
             reply.replayed |= repetition.is_some();
             let result = match verdict {
@@ -317,14 +340,21 @@ const fn sender(of: Msisdn) -> Caller {
 
 /// Returns the request for one step of handling SMS `number`.
 fn request(from: Msisdn, number: u64, step: Step) -> CallerRequest {
+    let content = if matches!(step, Step::Expire) { !number } else { number };
     let step: &[u8] = match step {
-        Step::Execute => b"execute",
+        Step::Execute | Step::Expire => b"execute",
         Step::Reply => b"reply",
-        Step::RepeatedReply => b"again",
+        Step::RepeatedReply(None) => b"again",
+        Step::RepeatedReply(Some(id)) => &id.key.to_be_bytes(),
         Step::ReplyAt(time) => &time.0.to_be_bytes(),
     };
     let key = digest(&[b"mpss-inbound-sms", step, &number.to_be_bytes()]);
-    CallerRequest::new(sender(from), RequestId { key, content: number })
+    CallerRequest::new(sender(from), RequestId { key, content })
+}
+
+/// Returns the request id under which the SMS with the id `first` is recorded again as a new one.
+fn second_record(first: RequestId) -> RequestId {
+    RequestId { key: digest(&[b"mpss-sms-second-record", &first.key.to_be_bytes()]), ..first }
 }
 
 fn digest(parts: &[&[u8]]) -> u128 {

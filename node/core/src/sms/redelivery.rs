@@ -1,7 +1,7 @@
 //! Deduplication of inbound SMS by the gateway's id, and the refusal of stale ones.
 
 use mpss_domain::cold::ColdRef;
-use mpss_domain::sms::inbound::ReceivedAt;
+use mpss_domain::sms::arrival::ReceivedAt;
 use mpss_domain::sms::reply::SmsReply;
 use mpss_domain::{LogTime, Request, State};
 
@@ -74,25 +74,35 @@ impl SmsCommands {
         if self.has_taken(sms, number, Step::Reply).await? {
             return Ok(Verdict::Answered);
         }
-        if sms.expired().is_none() || self.has_taken(sms, number, Step::Execute).await? {
-            return Ok(Verdict::Complete);
+        let expiry = request(sms.from, number, Step::Expire).id;
+        match self.stored(expiry).await? {
+            stored if stored == expiry => return Ok(Verdict::Answered),
+            None if sms.expired().is_some() => {}
+            _ => return Ok(Verdict::Complete),
         }
-        // The SMS has become stale since an attempt that may have been interrupted. Only these two operations can have
-        // run under another id. For the others, the reply takes the operation's id, so at most one of them applies.
-        if !matches!(operation, Operation::Buy { .. } | Operation::TopUp { .. }) {
-            match self.reply(sms, number, Step::Execute, SmsReply::Stale(keyword)).await {
-                Ok(()) | Err(RequestError::Refused { .. }) => {}
-                Err(error) => return Err(error),
-            }
+        // The SMS has become stale since an attempt that may have been interrupted. The reply takes the operation's id, so
+        // at most one of them applies.
+        match self.reply(sms, number, Step::Expire, SmsReply::Stale(keyword)).await {
+            Ok(()) | Err(RequestError::Refused { .. }) => Ok(Verdict::Answered),
+            Err(error) => Err(error),
         }
-        Ok(Verdict::Answered)
     }
 
     /// Returns `true` if a step of SMS `number` has a stored outcome.
-    async fn has_taken(&self, sms: Inbound<'_>, number: u64, step: Step) -> Result<bool, RequestError> {
-        let key = request(sms.from, number, step).id.expect("every step has a request id").key;
-        let is_stored = move |state: &State| state.stored_request(key).is_some();
-        let found = self.context.replica.read_linearizable_with_cold(ColdRef::Request(key), is_stored).await;
+    pub(super) async fn has_taken(&self, sms: Inbound<'_>, number: u64, step: Step) -> Result<bool, RequestError> {
+        self.is_stored(request(sms.from, number, step).id).await
+    }
+
+    /// Returns `true` if there is a request id, and it has a stored outcome.
+    pub(super) async fn is_stored(&self, id: Option<Request>) -> Result<bool, RequestError> {
+        Ok(self.stored(id).await?.is_some())
+    }
+
+    /// Returns the request whose outcome is stored under the key of `id`.
+    async fn stored(&self, id: Option<Request>) -> Result<Option<Request>, RequestError> {
+        let Some(Request { key, .. }) = id else { return Ok(None) };
+        let find = move |state: &State| state.stored_request(key);
+        let found = self.context.replica.read_linearizable_with_cold(ColdRef::Request(key), find).await;
         found.map_err(|_| RequestError::Unknown)
     }
 }

@@ -3,12 +3,12 @@
 //! It runs again only where that is harmless in both cases. Otherwise the subscriber is told that it did not run, unless
 //! nothing has happened since the reply to the original.
 
-use mpss_domain::sms::inbound::Repetition;
+use mpss_domain::sms::arrival::Repetition;
 use mpss_domain::sms::reply::SmsReply;
-use mpss_domain::{AccountSelector, AccountStatus, Msisdn, Refusal, State};
+use mpss_domain::{AccountSelector, AccountStatus, Msisdn, Refusal, Request, State};
 
 use super::command_parser::{keyword_for, parse};
-use super::{Inbound, SmsCommands, Step};
+use super::{Inbound, SmsCommands, Step, second_record};
 use crate::request_error::RequestError;
 use crate::self_service::{Operation, OperationResult};
 
@@ -35,10 +35,38 @@ enum Setting {
 }
 
 impl SmsCommands {
-    /// Handles a repetition of SMS `number`.
+    /// Handles the redelivery of a repetition of SMS `number`, whose first delivery may have been interrupted.
+    pub(super) async fn resume_repetition(
+        &self,
+        sms: Inbound<'_>,
+        id: Option<Request>,
+        number: u64,
+        repetition: Repetition,
+    ) -> Result<Verdict, RequestError> {
+        if self.is_stored(id.map(second_record)).await? {
+            return Ok(Verdict::New);
+        }
+        if self.has_taken(sms, number, Step::RepeatedReply(id)).await? {
+            return Ok(Verdict::Complete);
+        }
+        if sms.expired().is_some() {
+            if repetition == Repetition::Immediate {
+                return Ok(Verdict::Complete);
+            }
+            // A stale SMS may only replay the original. As a new SMS, it is refused.
+            if !self.has_taken(sms, number, Step::Execute).await? {
+                let was_refused = self.has_taken(sms, number, Step::Reply).await?;
+                return Ok(if was_refused { Verdict::New } else { Verdict::Complete });
+            }
+        }
+        self.handle_repetition(sms, id, number, repetition).await
+    }
+
+    /// Handles a repetition of SMS `number` that has the request id `id`.
     pub(super) async fn handle_repetition(
         &self,
         sms: Inbound<'_>,
+        id: Option<Request>,
         number: u64,
         repetition: Repetition,
     ) -> Result<Verdict, RequestError> {
@@ -76,7 +104,7 @@ impl SmsCommands {
             | Ok(OperationResult::NotBought { .. }) => (duplicate, Verdict::Complete),
             Err(error) => return Err(error),
         };
-        self.reply(sms, number, Step::RepeatedReply, response).await?;
+        self.reply(sms, number, Step::RepeatedReply(id), response).await?;
         Ok(verdict)
     }
 

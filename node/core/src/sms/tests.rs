@@ -322,6 +322,15 @@ impl TestNode {
         self.context.replica.read(|state| sent_sms(state, from)).split_off(before)
     }
 
+    /// Records an SMS as timely, like a node that crashes directly afterwards.
+    async fn record_only(&self, from: Msisdn, id: &str, stamp: LogTime, text: &str) {
+        let commands = SmsCommands::new(self.context.clone());
+        let sms = InboundSms { from, text, received_at: Some(commands.received_at(stamp, 3_600_000)) };
+        let request = CallerRequest { caller: Caller::ANONYMOUS, id: commands.request_id(Some(id), sms) };
+        let record = Command::RecordInboundSms(commands.record(None, sms.in_province(self.context.province)));
+        self.context.propose(&request, record).await.unwrap();
+    }
+
     fn minutes_ago(&self, minutes: u64) -> LogTime {
         LogTime(self.context.env.clock.real_ms() - minutes * 60_000)
     }
@@ -562,18 +571,94 @@ async fn stale_command_is_refused_once_and_can_be_sent_again_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn interrupted_transfer_is_refused_if_its_redelivery_is_stale() {
+async fn interrupted_payment_is_refused_if_its_redelivery_is_stale() {
     let (node, me) = payer_and_payee().await;
-    let commands = SmsCommands::new(node.context.clone());
-    // A node recorded the SMS in time, and then crashed.
+    node.product(Scope::Local).await;
     let stamp = node.minutes_ago(60);
-    let sms = InboundSms { from: me, text: TRANSFER, received_at: Some(commands.received_at(stamp, 3_600_000)) };
-    let request = CallerRequest { caller: Caller::ANONYMOUS, id: commands.request_id(Some("1"), sms) };
-    let record = Command::RecordInboundSms(commands.record(None, sms.in_province(node.context.province)));
-    node.context.propose(&request, record).await.unwrap();
-    assert!(node.deliver(me, "1", stamp, TRANSFER).await[0].contains("已失效"));
-    assert_eq!(node.deliver(me, "1", stamp, TRANSFER).await, Vec::<String>::new());
+    for text in [TRANSFER, "DG 4400016 1 739164", "DG 5100011 3 739164", "CZ 123456789012345678"] {
+        node.record_only(me, "1", stamp, text).await;
+        let sent = node.deliver(me, "1", stamp, text).await;
+        assert!(sent.len() == 1 && sent[0].contains("已失效"), "{text}: {sent:?}");
+        assert_eq!(node.deliver(me, "1", stamp, text).await, Vec::<String>::new(), "{text}");
+    }
     assert_eq!(node.account_of(me).unwrap().1, Money::yuan(100));
+    assert!(node.peers.records().messages.is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn executed_purchase_gets_no_reply_to_its_stale_redelivery() {
+    let (node, me) = payer_and_payee().await;
+    node.product(Scope::Local).await;
+    let at = node.minutes_ago(9);
+    assert!(node.deliver(me, "1", at, "DG 4400016 1 739164").await[0].contains("已付1.00元"));
+    node.advance_time(130_000).await;
+    assert!(SmsCommands::new(node.context.clone()).received_at(at, 0).is_stale);
+    assert_eq!(node.deliver(me, "1", at, "DG 4400016 1 739164").await, Vec::<String>::new());
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_second_attempt_of_a_refused_transfer_ends_once_on_redelivery() {
+    for (age_minutes, expected, paid) in [(0, "转账50.00元", 50), (60, "已失效", 0)] {
+        let node = TestNode::start().await;
+        let me = local(1);
+        let account = node.open(me, Money::yuan(10)).await;
+        node.open(local(2), Money::ZERO).await;
+        let text = "ZF 18900000002 50 739164";
+        assert!(node.deliver(me, "A", node.minutes_ago(0), text).await[0].contains("余额不足"));
+        node.propose(Command::TopUpCash(command::TopUpCash { account, amount: Money::yuan(100) })).await;
+        node.advance_time(21_000).await;
+        let at = node.minutes_ago(age_minutes);
+        node.record_only(me, "B", at, text).await;
+        let sent = node.deliver(me, "B", at, text).await;
+        assert!(sent.len() == 1 && sent[0].contains(expected), "{sent:?}");
+        for pause_ms in [0, 130_000, 3_600_000] {
+            node.advance_time(pause_ms).await;
+            assert_eq!(node.deliver(me, "B", at, text).await, Vec::<String>::new());
+        }
+        assert_eq!(node.account_of(local(2)).unwrap().1, Money::yuan(paid));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_repetition_of_an_undone_freeze_runs_once_on_redelivery() {
+    let (node, me) = payer_and_payee().await;
+    let at = node.minutes_ago(0);
+    node.deliver(me, "A", at, "DJ 739164").await;
+    node.deliver(me, "B", at, "JD 739164").await;
+    node.record_only(me, "C", at, "DJ 739164").await;
+    assert_eq!(node.deliver(me, "C", at, "DJ 739164").await.len(), 1);
+    assert!(matches!(node.account_of(me).unwrap().0, AccountStatus::Frozen { .. }));
+    node.advance_time(130_000).await;
+    node.deliver(me, "D", at, "JD 739164").await;
+    assert_eq!(node.deliver(me, "C", at, "DJ 739164").await, Vec::<String>::new());
+    assert_eq!(node.account_of(me).unwrap().0, AccountStatus::Active);
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_repetition_with_its_own_id_is_answered_once() {
+    let (node, me) = payer_and_payee().await;
+    for (id, expected) in [("1", "转账10.00元"), ("2", "本次未重复执行"), ("3", "本次未重复执行")] {
+        let at = node.minutes_ago(0);
+        let sent = node.deliver(me, id, at, TRANSFER).await;
+        assert!(sent.len() == 1 && sent[0].contains(expected), "{id}: {sent:?}");
+        assert_eq!(node.deliver(me, id, at, TRANSFER).await, Vec::<String>::new(), "{id}");
+        node.advance_time(30_000).await;
+    }
+    assert_eq!(node.account_of(me).unwrap().1, Money::yuan(90));
+}
+
+#[tokio::test(start_paused = true)]
+async fn refused_forward_is_not_repeated_on_redelivery() {
+    let node = TestNode::start().await;
+    let at = node.minutes_ago(0);
+    node.peers.behave(HomeFaults::Refuses(Refusal::ProvinceDisconnected.number()));
+    assert!(node.deliver(visitor(1), "1", at, TRANSFER).await[0].contains("请发送至归属省的服务号码"));
+    node.peers.behave(HomeFaults::Responds);
+    let before = node.peers.records().messages.len();
+    assert_eq!(node.deliver(visitor(1), "1", at, TRANSFER).await, Vec::<String>::new());
+    assert_eq!(node.peers.records().messages.len(), before);
+    node.deliver(visitor(1), "2", at, TRANSFER).await;
+    assert_eq!(node.peers.records().messages.len(), before + 1);
 }
 
 #[tokio::test(start_paused = true)]
