@@ -125,10 +125,16 @@ fn number_in_uri(text: &str) -> Option<&str> {
     if !["tel", "sip", "sips"].iter().any(|known| scheme.eq_ignore_ascii_case(known)) {
         return None;
     }
-    let mut parts = rest.split('@').next()?.split(';');
-    let number = parts.next()?;
-    let mut contexts = parts.filter_map(|parameter| parameter.strip_prefix("phone-context=+"));
-    contexts.all(|context| context.starts_with("86")).then_some(number)
+    let number = rest.split(['@', ';']).next()?;
+    (!rest.split(';').skip(1).any(may_name_another_country)).then_some(number)
+}
+
+/// Returns `true` if a URI parameter is a `phone-context` outside China, or has escapes that could hide one.
+fn may_name_another_country(parameter: &str) -> bool {
+    let parameter = parameter.to_ascii_lowercase().replace("%2b", "+");
+    let Some((name, value)) = parameter.split_once('=') else { return false };
+    let is_foreign = value.contains('%') || value.split_once('+').is_some_and(|(_, code)| !code.starts_with("86"));
+    name.contains('%') || (name.trim() == "phone-context" && is_foreign)
 }
 
 /// Returns the year, the month and any day of a date such as `2027/1/5`, `2027.01.05` or `2027年1月5日` in the form
@@ -187,6 +193,14 @@ mod tests {
         for (text, number) in [
             ("+8610001", Some("10001")),
             ("tel:10001;phone-context=+8620", Some("10001")),
+            ("tel:10001;Phone-Context=%2B8620", Some("10001")),
+            ("sip:10001;phone-context=ims.example@ims.example;user=phone", Some("10001")),
+            ("tel:13802880001;Phone-Context=+1", None),
+            ("tel:13802880001;phone-context=%2B1", None),
+            ("tel:13802880001;phone-context=%2b%31", None),
+            ("tel:13802880001;phone%2Dcontext=+1", None),
+            ("tel:13802880001; phone-context = +1", None),
+            ("sip:13802880001@ims.example;phone-context=+1", None),
             ("008610001", Some("10001")),
             ("86123456", Some("86123456")),
             ("010123456789", Some("010123456789")),
