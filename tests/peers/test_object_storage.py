@@ -261,6 +261,22 @@ def test_backup_that_has_lost_a_file_does_not_replace_the_copy(site):
     expect("the purchases", site.check_bucket(), purchases)
 
 
+@pytest.mark.parametrize(("pattern", "size"), [("log-*", None), ("snapshot-*", None), ("log-*", 100), ("journal/records/*", 0)])
+def test_backup_without_its_log_or_snapshots_or_with_a_shrunk_file_does_not_replace_the_copy(site, pattern, size):
+    site.rotate()
+    site.backed_up_purchases()
+    site.run(SCRIPT, "upload", site.backup, REMOTE)
+    purchases, listed, damaged = site.check_bucket(), site.listed(), Path("check", site.backup.name)
+    for path in list(damaged.glob(pattern)):
+        if size is None:
+            path.unlink()
+        else:
+            os.truncate(path, size)
+    lost = ("" if size is None else "the end of ") + pattern.rstrip("*")
+    assert f"has lost {lost}" in site.run(SCRIPT, "upload", damaged, REMOTE, codes=(1,))
+    expect("the copy", (site.listed(), site.check_bucket()), (listed, purchases))
+
+
 def test_forged_index_writes_nothing_outside_the_download(site):
     forged = Path("forged")
     forged.mkdir()
