@@ -147,7 +147,7 @@ fn wrong_type_is_reported_by_key() {
         );
     }
     wrong("telemetry", "format", "1", "must be \"text\" or \"json\"");
-    wrong("number_plan", "file", "1", "must be a string");
+    wrong("number_plan", "file", "1", "must be the path of a file or empty");
 }
 
 #[test]
@@ -363,7 +363,7 @@ fn invalid_strings_are_rejected() {
     let long = "x".repeat(4_097);
     assert_eq!(
         message(&format!("[number_plan]\nfile = \"{long}\"\n"), &[]),
-        [format!("number_plan.file = \"{}… (file x.toml, line 9): must be a string", &long[..79])]
+        [format!("number_plan.file = \"{}… (file x.toml, line 9): must be the path of a file or empty", &long[..79])]
     );
 }
 

@@ -198,3 +198,9 @@ groups:
       - alert: memory_low
         expr: max by (province, object, severity) (mpss_alarm{name="memory_low"})
         annotations: {summary: 'Memory running low', summary_zh: '内存即将不足', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/memory_low'}
+      - alert: ocs_link_down
+        expr: max by (province, object, severity) (mpss_alarm{name="ocs_link_down"})
+        annotations: {summary: 'OCS link down', summary_zh: '在线计费系统链路中断', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/ocs_link_down'}
+      - alert: sms_failing
+        expr: max by (province, object, severity) (mpss_alarm{name="sms_failing"})
+        annotations: {summary: 'SMS failing', summary_zh: '短信大量发送失败', runbook_url: '{{ $externalLabels.console }}/alarms/runbooks/sms_failing'}

@@ -392,3 +392,15 @@ tests:
     alert_rule_test:
       - {eval_time: 1m, alertname: memory_low, exp_alerts: [{exp_labels: {province: '44', object: x, severity: warning}, exp_annotations: {summary: 'Memory running low', summary_zh: '内存即将不足', runbook_url: 'https://c/alarms/runbooks/memory_low'}}]}
       - {eval_time: 3m, alertname: memory_low}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="ocs_link_down",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="ocs_link_down",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: ocs_link_down, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'OCS link down', summary_zh: '在线计费系统链路中断', runbook_url: 'https://c/alarms/runbooks/ocs_link_down'}}]}
+      - {eval_time: 3m, alertname: ocs_link_down}
+  - interval: 1m
+    external_labels: {console: 'https://c'}
+    input_series: [{series: 'mpss_alarm{province="44",node="1",name="sms_failing",object="x",severity="major"}', values: '1 1 stale'}, {series: 'mpss_alarm{province="44",node="2",name="sms_failing",object="x",severity="major"}', values: '1 1 stale'}]
+    alert_rule_test:
+      - {eval_time: 1m, alertname: sms_failing, exp_alerts: [{exp_labels: {province: '44', object: x, severity: major}, exp_annotations: {summary: 'SMS failing', summary_zh: '短信大量发送失败', runbook_url: 'https://c/alarms/runbooks/sms_failing'}}]}
+      - {eval_time: 3m, alertname: sms_failing}

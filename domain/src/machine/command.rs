@@ -116,7 +116,7 @@ pub use crate::nation::custody::AdoptCustodyAccount;
 pub use crate::nation::reports::{RecordReport, RemoveProvince};
 pub use crate::number_plan::install::InstallNumberPlan;
 pub use crate::number_plan::port_files::{ApplyPorts, ImportPortFile};
-pub use crate::orders::by_phone::steps::{ClosePhoneOrder, OpenPhoneOrder};
+pub use crate::orders::by_phone_steps::{ClosePhoneOrder, OpenPhoneOrder};
 pub use crate::orders::confirmation::reply::Confirm;
 pub use crate::orders::delivery::RecordDeliveries;
 pub use crate::orders::incident::RefundIncident;
@@ -471,8 +471,8 @@ commands! {
     staff ApplyImportPage(Box<ApplyImportPage>) => crate::migration::imports::apply_page;
     staff CancelImport(CancelImport) => crate::migration::imports::cancel_import;
     plain ReplaceLegacyPassword(Box<ReplaceLegacyPassword>) => accounts::legacy_password::replace;
-    plain OpenPhoneOrder(OpenPhoneOrder) => orders::by_phone::steps::open;
-    plain ClosePhoneOrder(ClosePhoneOrder) => orders::by_phone::steps::close;
+    plain OpenPhoneOrder(OpenPhoneOrder) => orders::by_phone_steps::open;
+    plain ClosePhoneOrder(ClosePhoneOrder) => orders::by_phone_steps::close;
     plain NoOp since TEST => machine::raise_version::no_op;
 }
 

@@ -11,7 +11,7 @@ use crate::cold;
 use crate::corporate::{coverage_check, member_notices};
 use crate::fulfilment::lottery::{awards, cancellation, draws};
 use crate::fulfilment::{bills, payment_codes, pin_cards, shipping, tickets};
-use crate::orders::{by_phone, confirmation, held_refund, reservation, reversal};
+use crate::orders::{by_phone_steps, confirmation, held_refund, reservation, reversal};
 use crate::products::{codes, reference};
 use crate::rails::{bank_top_up, binding, binding_request, corporate_calls, payment_calls, recharge, upp, upp_wallet};
 use crate::sms;
@@ -85,7 +85,7 @@ pub(crate) const MODULE_HOOKS: &[ModuleHooks] = &[
     ModuleHooks { check: |state, _| upp::check::check_upp(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| confirmation::check::check_confirmations(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::orders::references::check_references(state), ..NO_HOOKS },
-    ModuleHooks { check: |state, _| by_phone::steps::check_phone_orders(state), ..NO_HOOKS },
+    ModuleHooks { check: |state, _| by_phone_steps::check_phone_orders(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| crate::compliance::step_up::hooks::check_activity(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| keys::check::check_sp_keys(state), ..NO_HOOKS },
     ModuleHooks { check: |state, _| events::check::check_sp_events(state), ..NO_HOOKS },
@@ -149,7 +149,7 @@ pub(crate) fn fire(state: &mut State, timer: Timer) {
             binding_request::commands::expire_binding_request(state, binding_request)
         }
         TimerKind::ConfirmationExpiry(payment) => confirmation::reply::expire_confirmation(state, payment),
-        TimerKind::PhoneOrderExpiry(key) => by_phone::steps::expire(state, key),
+        TimerKind::PhoneOrderExpiry(key) => by_phone_steps::expire(state, key),
         TimerKind::ReservationExpiry(order) => reservation::expire_reservation(state, order),
         TimerKind::HeldRefunds(sp) => held_refund::on_timer(state, timer, sp),
         TimerKind::PrizeDue(award) => awards::credit::prize_due(state, award),

@@ -1,6 +1,7 @@
 //! Orders and their life cycle, kept in the serving province (source §5.3).
 
 pub mod by_phone;
+pub(crate) mod by_phone_steps;
 pub mod confirmation;
 pub(crate) mod debit;
 pub(crate) mod delivery;

@@ -24,7 +24,7 @@ use crate::orders::confirmation::request::Reason;
 use crate::orders::confirmation::{self, Confirmation, StepUpSubject};
 use crate::orders::pay_request::{PayRequest, PaymentKind};
 use crate::orders::payment::{Payment, PaymentStatus};
-use crate::orders::{by_phone, debit, partner_returns, progress, refund, reversal, unpaid};
+use crate::orders::{by_phone_steps, debit, partner_returns, progress, refund, reversal, unpaid};
 use crate::quotas::Owner;
 use crate::rails::payment_calls;
 use crate::state::State;
@@ -90,7 +90,7 @@ fn replay_payment(stored: &Payment, request: &PayRequest) -> Result<Outcome, Ref
 /// In this order: [`Refusal::PaymentMismatch`] if the id's issuer is not the serving province, or is this province; for
 /// a known id, the stored result, [`Refusal::PaymentMismatch`] or [`Refusal::AlreadyReversed`];
 /// [`Refusal::RequestTooOld`]; [`Refusal::QuotaExceeded`]; then the checks of amount, connection, number and scope,
-/// [`by_phone::steps::check_open`], and steps 7 to 11 of
+/// [`by_phone_steps::check_open`], and steps 7 to 11 of
 /// [`crate::orders::purchase`]; last, the location. From the amount on, a refusal is stored under the payment id unless
 /// it is transient.
 /// A retry with a payment code gets the same response although the code is used.
@@ -113,7 +113,7 @@ pub(crate) fn pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Re
     unpaid::check_new(state, request)?;
     let result = try_pay(state, request);
     if let PaymentKind::ByPhone(key) = request.kind {
-        by_phone::steps::payment_requested(state, key, request.payment, result.as_ref().err().copied());
+        by_phone_steps::payment_requested(state, key, request.payment, result.as_ref().err().copied());
     }
     match result {
         Err(refusal) if !refusal.is_transient() => {
@@ -159,7 +159,7 @@ fn try_pay(state: &mut State, request: &PayRequest) -> Result<Outcome, Refusal> 
     let authorization = match request.kind {
         PaymentKind::Plain | PaymentKind::Hold | PaymentKind::Sign => Authorization::Password(request.password_check),
         PaymentKind::ByPhone(key) => {
-            by_phone::steps::check_open(state, key, msisdn)?;
+            by_phone_steps::check_open(state, key, msisdn)?;
             Authorization::Password(request.password_check)
         }
         PaymentKind::Bill { customer, without_password } => {

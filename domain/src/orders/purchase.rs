@@ -62,7 +62,8 @@ use crate::fulfilment::{bills, payment_codes, pin_cards, shipping};
 use crate::number_plan::home_check;
 use crate::number_plan::visibility::{Scope, visible};
 use crate::orders;
-use crate::orders::by_phone::{self, PhoneOrder};
+use crate::orders::by_phone::PhoneOrder;
+use crate::orders::by_phone_steps;
 use crate::orders::confirmation::StepUpSubject;
 use crate::orders::confirmation::request::{PendingDebit, Reason};
 use crate::orders::progress::TIMELINE_USUAL;
@@ -111,7 +112,7 @@ fn follow_if_by_phone(state: &mut State, purchase: &Purchase, id: OrderId) {
     {
         let payment = state.order(id).expect("just placed").payment;
         let order = PhoneOrder { msisdn: purchase.msisdn, language: Language::default(), product, amount };
-        by_phone::steps::follow(state, payment, order);
+        by_phone_steps::follow(state, payment, order);
     }
 }
 

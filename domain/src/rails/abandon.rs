@@ -9,7 +9,7 @@ use crate::base::ids::{AnyId, CallId, PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
-use crate::orders::by_phone;
+use crate::orders::by_phone_steps;
 use crate::orders::payment::PaymentStatus;
 use crate::rails;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
@@ -76,7 +76,7 @@ pub(crate) fn reverse_external(state: &mut State, id: PaymentId, reversal: Rever
     }
     match before {
         PaymentStatus::Pending => {
-            by_phone::steps::payment_failed(state, id, Refusal::Unresolved);
+            by_phone_steps::payment_failed(state, id, Refusal::Unresolved);
             let authorization = state.calls_of(id).find(|call| call.step.is_authorization() && !call.phase.is_final());
             if let Some(call) = authorization.map(|call| call.id) {
                 supersede(state, call);

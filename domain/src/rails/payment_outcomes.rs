@@ -8,7 +8,7 @@ use crate::base::ids::{PaymentId, ReversalId};
 use crate::base::refusal::Refusal;
 use crate::controls::Permit;
 use crate::ledger::LedgerAccount;
-use crate::orders::by_phone;
+use crate::orders::by_phone_steps;
 use crate::orders::payment::PaymentStatus;
 use crate::orders::{Order, OrderEvent, OrderStatus, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase, Subject};
@@ -138,7 +138,7 @@ pub(crate) fn abandoned(state: &mut State, payment: PaymentId, _: &Call) {
     let amount = row.amount;
     payment_calls::uncount_payment(state, payment, amount);
     upp::notify::notify_upp(state, payment);
-    by_phone::steps::payment_failed(state, payment, Refusal::Unresolved);
+    by_phone_steps::payment_failed(state, payment, Refusal::Unresolved);
     if here && state.order(order).is_some_and(|order| order.status == OrderStatus::Paying) {
         payment_calls::decrement_open_orders(state, account);
         orders::progress::change_order(state, order, |state, order| {
@@ -178,7 +178,7 @@ fn payment_made(state: &mut State, id: PaymentId, status: PaymentStatus, debit: 
     if status == PaymentStatus::Reserved {
         payment_calls::set_hold_timeout(state, id);
     }
-    by_phone::steps::unfollow(state, id);
+    by_phone_steps::unfollow(state, id);
     let title = row.title;
     payment_calls::notify_payer(state, id, |kind| SmsContent::PaidExternal { order, title, amount, kind });
     upp::notify::notify_upp(state, id);
@@ -210,7 +210,7 @@ fn payment_refused(state: &mut State, id: PaymentId, refusal: Refusal) {
     let amount = payment.amount;
     let (payer, serving) = (payment.msisdn, payment.serving);
     payment_calls::uncount_payment(state, id, amount);
-    by_phone::steps::payment_failed(state, id, refusal);
+    by_phone_steps::payment_failed(state, id, refusal);
     upp::notify::notify_upp(state, id);
     if here {
         payment_calls::decrement_open_orders(state, account);

@@ -6,6 +6,7 @@ use crate::base::ids::Msisdn;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::sms::InboundDigest;
+use crate::sms::arrival::{ReceivedAt, Repetition};
 use crate::sms::reply::SmsReply;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
@@ -21,26 +22,6 @@ const REPEATED_MS: u64 = 20_000;
 
 /// Maximum number of distinct messages from one number in [`DEDUPLICATION_MS`]; further ones are refused.
 pub const INBOUND_MAX: usize = 10;
-
-/// The time at which the SMS gateway received a message from the network.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReceivedAt {
-    /// The time by the gateway's clock.
-    pub stamp: LogTime,
-    /// Whether the message reached MPSS so much later that its sender may have given up.
-    pub is_stale: bool,
-}
-
-/// How a message relates to a recent one with the same sender and text.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Repetition {
-    /// It follows within 20 seconds, with no other message in between.
-    Immediate,
-    /// It follows within 20 seconds, after another message.
-    Interleaved,
-    /// It follows after more than 20 seconds.
-    Late,
-}
 
 fn check_rate_limit(state: &State, from: Msisdn, messages_max: usize) -> Result<(), Refusal> {
     let inbound = &state.sms.inbound;

@@ -18,6 +18,7 @@
 //! is counted as sent and has no delivery record. [`inbound`] deduplicates SMS from subscribers, and [`from_sp`]
 //! handles SMS from SPs.
 
+pub mod arrival;
 pub mod automatic_limits;
 pub(crate) mod backlog;
 pub(crate) mod check;

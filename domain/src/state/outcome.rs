@@ -92,9 +92,9 @@ pub enum Outcome {
         /// Number of the message; the idempotency key of any command that the message triggers.
         number: u64,
         /// How the message repeats the one with that number; `None` if it is new.
-        repetition: Option<crate::sms::inbound::Repetition>,
+        repetition: Option<crate::sms::arrival::Repetition>,
         /// The time in the command, which a redelivery under the same request id may contradict.
-        received_at: Option<crate::sms::inbound::ReceivedAt>,
+        received_at: Option<crate::sms::arrival::ReceivedAt>,
     },
     /// A product has a new delivery deadline, which needs no review.
     DeadlineChanged {

@@ -21,7 +21,7 @@ use crate::fulfilment::lottery::awards::credit;
 use crate::fulfilment::payment_codes;
 use crate::number_plan::home_check;
 use crate::number_plan::{Operator, Port};
-use crate::orders::by_phone;
+use crate::orders::by_phone_steps;
 use crate::orders::confirmation::reply;
 use crate::quotas::{Owner, Quota};
 use crate::rails::binding;
@@ -222,7 +222,7 @@ fn end_ownership(state: &mut State, msisdn: Msisdn, sequence: u64) -> Option<(Su
     if line.sim_sequence < sequence {
         line.sim_is_new_until = LogTime(0);
     }
-    by_phone::steps::leave_number(state, msisdn);
+    by_phone_steps::leave_number(state, msisdn);
     expire_sms_codes(state, msisdn);
     attempts::reset(state, msisdn);
     line_changes::leave_number(state, msisdn);

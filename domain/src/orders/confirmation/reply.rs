@@ -14,7 +14,7 @@ use crate::orders;
 use crate::orders::confirmation::{CODE_FAILURES_MAX, Confirmation, ConfirmationReply, StepUp, StepUpSubject, request};
 use crate::orders::payment::{Payment, PaymentStatus};
 use crate::orders::progress;
-use crate::orders::{OrderEvent, by_phone, debit};
+use crate::orders::{OrderEvent, by_phone_steps, debit};
 use crate::state::State;
 use crate::state::outcome::Outcome;
 use crate::state::timer::{Timer, TimerKind};
@@ -69,7 +69,7 @@ pub(crate) fn confirm(
     };
     attempts::release(state, msisdn, request::sms_attempt(&row));
     // From here on, the response tells the subscriber of a refusal.
-    let phone_order = by_phone::steps::unfollow(state, row.payment);
+    let phone_order = by_phone_steps::unfollow(state, row.payment);
     let has_old_password = row.step_up.is_some_and(|first| first.password_version != state.password_version(msisdn));
     if row.until <= state.now || has_old_password {
         close_confirmation(state, &row, Refusal::ConfirmationExpired);
@@ -121,7 +121,7 @@ pub(crate) fn confirm(
         );
     }
     if let Some(order) = phone_order {
-        by_phone::steps::follow(state, row.payment, order);
+        by_phone_steps::follow(state, row.payment, order);
     }
     Ok(Outcome::ConfirmationReply(Box::new(reply)))
 }
@@ -164,7 +164,7 @@ pub(crate) fn cancel_confirmation(state: &mut State, payment: PaymentId, reversa
     remove_confirmation(state, &row);
     let decided = unpaid_payment(state, &row, PaymentStatus::Reversed);
     state.orders.payments.insert(payment, Payment { reversal: Some(reversal), ..decided });
-    by_phone::steps::payment_failed(state, payment, Refusal::Unresolved);
+    by_phone_steps::payment_failed(state, payment, Refusal::Unresolved);
 }
 
 /// Closes a confirmation and declines its payment or transfer.
@@ -176,7 +176,7 @@ fn close_confirmation(state: &mut State, row: &Confirmation, refusal: Refusal) {
     }
     let decided = unpaid_payment(state, row, PaymentStatus::Declined(refusal));
     state.orders.payments.insert(row.payment, decided);
-    by_phone::steps::payment_failed(state, row.payment, refusal);
+    by_phone_steps::payment_failed(state, row.payment, refusal);
     if row.serving == state.province {
         orders::progress::change_order(state, row.order, |state, order| {
             orders::progress::order_event(state, order, OrderEvent::Declined(refusal))

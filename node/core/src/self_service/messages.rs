@@ -2,7 +2,7 @@
 //! `Debug`, and neither side stores them.
 
 use mpss_domain::ProvinceId;
-use mpss_domain::sms::inbound::ReceivedAt;
+use mpss_domain::sms::arrival::ReceivedAt;
 use mpss_routing::PeerError;
 use mpss_routing::wire::refusal_from_wire;
 use serde::{Deserialize, Serialize};

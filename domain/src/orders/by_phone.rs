@@ -10,8 +10,6 @@
 //! The step that ends an order also queues its SMS, so the buyer gets exactly one. The exception is a result
 //! that the response to the buyer's own request states: a refusal that a caller hears, or that of a step-up code.
 
-pub(crate) mod steps;
-
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::Language;
@@ -26,7 +24,7 @@ use crate::base::time::LogTime;
 pub const OPEN_MS: u64 = 120_000;
 
 /// Time for which an expired order is kept, in ms, so that a repeated step of the call learns its result.
-const EXPIRED_MS: u64 = 3_600_000;
+pub(super) const EXPIRED_MS: u64 = 3_600_000;
 
 /// Identifies an order before the seller's province has given it an id; derived from the SMS or the step of the call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -48,19 +46,19 @@ pub struct PhoneOrder {
 /// An order for another province's product, for which no payment has been accepted.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct OpenOrder {
-    order: PhoneOrder,
+    pub(super) order: PhoneOrder,
     /// Log time at which it is given up, or at which an expired order is removed.
-    until: LogTime,
+    pub(super) until: LogTime,
     /// Whether its timer has given it up.
-    is_expired: bool,
+    pub(super) is_expired: bool,
     /// The reason why this province has declined its payment.
-    refusal: Option<Refusal>,
+    pub(super) refusal: Option<Refusal>,
 }
 
 /// The orders whose buyer awaits the result.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(crate) struct PhoneOrders {
-    open: Table<PhoneOrderKey, OpenOrder, 32>,
+    pub(super) open: Table<PhoneOrderKey, OpenOrder, 32>,
     /// Those whose payment awaits a rail or a step-up code.
-    paying: Table<PaymentId, PhoneOrder, 32>,
+    pub(super) paying: Table<PaymentId, PhoneOrder, 32>,
 }
