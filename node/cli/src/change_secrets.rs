@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use mpss_config::{SEALED_FILE, SECRETS_FILE, VersionedKey};
 use mpss_tls::directory::{private_key_files, read, write, write_bytes, write_public};
+use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
 use super::arguments::secrets::{DirArguments, SealArguments, SecretsSubcommand};
@@ -16,6 +17,8 @@ use super::secret_files::{check_owner, pepper};
 use super::settings_file::SettingsFile;
 use super::{Failure, Printer};
 
+/// The directory of the sealed files from before each removal of a key.
+const RETIRED_DIR: &str = "retired";
 /// The sections of the keys without which stored data cannot be read or verified.
 const LASTING_SECTIONS: [&str; 6] = ["password", "password_encryption", "vault", "tickets", "disk", "tls"];
 /// The other settings that the province can neither change nor lose.
@@ -28,7 +31,7 @@ pub(super) fn run(subcommand: &SecretsSubcommand, printer: &mut Printer) -> Resu
     | SecretsSubcommand::Remove { files, .. }
     | SecretsSubcommand::Seal { files, .. }) = subcommand;
     printer.set_json(files.json);
-    let mut edit = Edit::open(files)?;
+    let mut edit = Edit::open(files, subcommand)?;
     let result = match subcommand {
         SecretsSubcommand::List(_) => {
             list(&edit.secrets, printer);
@@ -37,7 +40,7 @@ pub(super) fn run(subcommand: &SecretsSubcommand, printer: &mut Printer) -> Resu
         SecretsSubcommand::Set { key, random: true, .. } => edit.set(key, || Ok(Zeroizing::new(pepper())))?,
         SecretsSubcommand::Set { key, .. } => edit.set(key, || read_value(key))?,
         SecretsSubcommand::Activate { name, .. } => edit.activate(name)?,
-        SecretsSubcommand::Remove { key, .. } => edit.remove(key)?,
+        SecretsSubcommand::Remove { key, unused, .. } => edit.remove(key, *unused)?,
         SecretsSubcommand::Seal { commands, .. } => edit.seal(commands)?,
     };
     edit.store()?;
@@ -69,19 +72,31 @@ struct Edit {
     secrets: ProvinceSecrets,
     /// The section `[secrets]` of all nodes.
     commands: SettingsFile,
+    /// The version of a key that is removed, and that older backups may need.
+    removed_key: Option<String>,
     /// Makes another `mpss secrets` wait, whose change would otherwise overwrite this one.
     _lock: std::fs::File,
 }
 
 impl Edit {
-    fn open(files: &DirArguments) -> Result<Self, Failure> {
+    fn open(files: &DirArguments, subcommand: &SecretsSubcommand) -> Result<Self, Failure> {
         let dir = files.dir.clone();
         let lock = std::fs::File::open(NodesDir::locate(&dir)).and_then(|file| file.lock().map(|()| file));
         let lock = lock.map_err(|error| Failure::usage(format!("{}: {error}", dir.display())))?;
-        let source = NodesDir::read(&dir)?;
+        let source = match subcommand {
+            SecretsSubcommand::Seal { commands, .. } => NodesDir::read_to_seal(&dir, commands)?,
+            _ => NodesDir::read(&dir)?,
+        };
         let missing = || Failure::usage(format!("{} has neither {SECRETS_FILE} nor {SEALED_FILE}", dir.display()));
         let secrets = source.secrets.clone().ok_or_else(missing)?;
-        Ok(Self { dir, commands: source.template().settings.commands(), source, secrets, _lock: lock })
+        Ok(Self {
+            dir,
+            commands: source.template().settings.commands(),
+            source,
+            secrets,
+            removed_key: None,
+            _lock: lock,
+        })
     }
 
     /// Returns a node's settings with the changed secrets.
@@ -141,7 +156,7 @@ impl Edit {
         Ok(format!("Version {newest} of {name} is active"))
     }
 
-    fn remove(&mut self, key: &str) -> Result<String, Failure> {
+    fn remove(&mut self, key: &str, is_unused: bool) -> Result<String, Failure> {
         let value = self.secrets.settings.values.get(key).filter(|_| mpss_config::is_secret(key)).cloned();
         let value =
             value.ok_or_else(|| Failure::usage(format!("there is no secret {key}; see `mpss secrets list`")))?;
@@ -151,6 +166,19 @@ impl Edit {
         });
         if is_lasting(key) && !is_superseded {
             return Err(Failure::usage(format!("{key} must stay: stored data needs it (docs/how-to/keys.md)")));
+        }
+        // `store` and `mpss install` encrypt the private keys again, so nothing needs an old `tls` key.
+        if let Some((name, _)) =
+            version.filter(|(name, _)| is_superseded && is_lasting(key) && *name != VersionedKey::Tls.name())
+        {
+            if !is_unused {
+                return Err(Failure::usage(format!(
+                    "stored data may still need {key}. First install the active version on all nodes, run `mpss keys \
+                     rotate {name}` until it succeeds, and meet the condition that it prints. Keep a copy of the \
+                     present secrets for as long as any older backup. Then pass --unused"
+                )));
+            }
+            self.removed_key = Some(key.to_owned());
         }
         self.secrets.change(key, None);
         if let Some((section, _)) = version.filter(|(section, _)| versions(&self.merged(), section).is_empty()) {
@@ -174,6 +202,16 @@ impl Edit {
             self.secrets.change(VersionedKey::Tls.setting(), Some(pepper().into()));
         }
         Ok(format!("{} has the secrets", self.source.dir.join(SEALED_FILE).display()))
+    }
+
+    /// Copies the sealed file that has the removed key to a new name. Plaintext is never copied.
+    fn keep_sealed_file(&self) -> Result<(), Failure> {
+        let sealed = self.secrets.stored.as_ref().filter(|_| self.source.sealing.is_some());
+        if let (Some(key), Some(sealed)) = (&self.removed_key, sealed) {
+            let digest = hex::encode(&Sha256::digest(sealed.as_slice())[..4]);
+            write_bytes(&self.dir.join(RETIRED_DIR).join(format!("{key}-{digest}.sealed")), sealed)?;
+        }
+        Ok(())
     }
 
     /// Validates the settings of all nodes, and writes the files.
@@ -205,6 +243,7 @@ impl Edit {
         }
         let write_private_keys = || private_keys.iter().try_for_each(|(text, path)| write(path, text));
 
+        self.keep_sealed_file()?;
         // After a crash at any point, the stored secrets decrypt all private keys.
         let has_key_already = self.source.file_keys.has_active_key_of(&keys);
         if has_key_already {

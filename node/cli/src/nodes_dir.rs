@@ -10,8 +10,9 @@ use mpss_domain::ProvinceId;
 use mpss_tls::{FileKeys, ProvinceKey};
 
 use super::Failure;
+use super::arguments::secrets::SealArguments;
 use super::province_secrets::{ProvinceSecrets, file_keys};
-use super::sealing::Sealing;
+use super::sealing::{Sealing, check_no_override};
 use super::settings_file::{COMMAND, SEAL_COMMAND, SettingsFile, read_text};
 
 /// The certificate and key that the nodes present to callers.
@@ -103,6 +104,45 @@ impl NodesDir {
 
     /// Like [`Self::read`]. Root runs `secrets.command` as `user`, or else as the owner of the settings.
     pub(super) fn read_for(dir: &Path, user: Option<u32>) -> Result<Self, Failure> {
+        Self::read_with(dir, |dir, template| {
+            let sealing = Sealing::of(&template.settings, user.or(Some(template.owner)));
+            Ok((ProvinceSecrets::read(dir, sealing.as_ref(), template.owner)?, sealing))
+        })
+    }
+
+    /// Like [`Self::read`], but runs only the command of `options`. The node's user may have written the one in the settings.
+    pub(super) fn read_copy(dir: &Path, options: &SealArguments) -> Result<Self, Failure> {
+        Self::read_with(dir, |dir, template| {
+            let unnamed = || {
+                Failure::usage(format!(
+                    "--from has sealed secrets; name the commands with --seal-with and --unseal-with. Those in {} are \
+                     not run, because a node can change them",
+                    template.path.display()
+                ))
+            };
+            let recorded = Sealing::of(&template.settings, None);
+            let sealing = recorded.map(|_| Sealing::named(options, template.owner).ok_or_else(unnamed)).transpose()?;
+            Ok((ProvinceSecrets::read(dir, sealing.as_ref(), template.owner)?, sealing))
+        })
+    }
+
+    /// Like [`Self::read`], but also accepts secrets that an interrupted run has sealed with the commands of `options`.
+    pub(super) fn read_to_seal(dir: &Path, options: &SealArguments) -> Result<Self, Failure> {
+        check_no_override(options, |name| std::env::var(name).ok())?;
+        Self::read(dir).or_else(|failure| {
+            Self::read_with(dir, |dir, template| {
+                let sealing = Sealing::named(options, template.owner);
+                let read = |sealing| ProvinceSecrets::read_interrupted(dir, sealing, template.owner);
+                Ok((Some(sealing.as_ref().and_then(read).ok_or(failure)?), sealing))
+            })
+        })
+    }
+
+    /// `read_secrets` is given the directory of the settings files, and the template among them.
+    fn read_with(
+        dir: &Path,
+        read_secrets: impl FnOnce(&Path, &SourceFile) -> Result<(Option<ProvinceSecrets>, Option<Sealing>), Failure>,
+    ) -> Result<Self, Failure> {
         let dir = Self::locate(dir);
         let mut nodes = BTreeMap::new();
         for file in settings_files(&dir)? {
@@ -123,8 +163,7 @@ impl NodesDir {
         };
 
         let template = template_among(&nodes);
-        let sealing = Sealing::of(&template.settings, user.or(Some(template.owner)));
-        let secrets = ProvinceSecrets::read(&dir, sealing.as_ref())?;
+        let (secrets, sealing) = read_secrets(&dir, template)?;
         let secret_values = secrets.as_ref().map(|secrets| secrets.settings.clone()).unwrap_or_default();
         let file_keys = file_keys(&template.settings.with(&secret_values));
 

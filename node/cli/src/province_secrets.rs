@@ -29,21 +29,34 @@ pub(super) struct ProvinceSecrets {
 }
 
 impl ProvinceSecrets {
-    /// Reads the secrets in `dir`. Returns `None` if it has neither a file nor a command.
-    pub(super) fn read(dir: &Path, sealing: Option<&Sealing>) -> Result<Option<Self>, Failure> {
+    /// Reads the secrets in `dir`. Returns `None` if it has neither a file nor a command. `owner` owns the settings.
+    pub(super) fn read(dir: &Path, sealing: Option<&Sealing>, owner: u32) -> Result<Option<Self>, Failure> {
         let [plain, sealed] = [SECRETS_FILE, SEALED_FILE].map(|name| dir.join(name));
         match sealing {
             Some(_) if plain.exists() => {
                 Err(Failure::usage(format!("{} exists although {COMMAND} is set; remove one of them", plain.display())))
             }
             Some(sealing) => {
-                let bytes = sealed.exists().then(|| read_sealed(&sealed)).transpose()?;
+                let bytes = sealed.exists().then(|| read_sealed(&sealed, Some(owner))).transpose()?;
                 Self::unseal(sealed, bytes, sealing).map(Some)
             }
             None if sealed.exists() => Err(Failure::usage(format!("{} needs the setting {COMMAND}", sealed.display()))),
             None if plain.exists() => Self::from_text(plain.clone(), &Zeroizing::new(read_text(&plain)?)).map(Some),
             None => Ok(None),
         }
+    }
+
+    /// Reads what an interrupted `mpss secrets seal` has written. Returns `None` unless `sealing` unseals it, and it has
+    /// all values of a remaining `secrets.toml`.
+    pub(super) fn read_interrupted(dir: &Path, sealing: &Sealing, owner: u32) -> Option<Self> {
+        let [plain, sealed] = [SECRETS_FILE, SEALED_FILE].map(|name| dir.join(name));
+        let bytes = read_sealed(&sealed, Some(owner)).ok()?;
+        let secrets = Self::unseal(sealed, Some(bytes), sealing).ok()?;
+        if !plain.exists() {
+            return Some(secrets);
+        }
+        let earlier = Self::from_text(plain.clone(), &Zeroizing::new(read_text(&plain).ok()?)).ok()?;
+        secrets.unknown_in(&earlier).is_empty().then_some(secrets)
     }
 
     /// Parses the text of `secrets.toml`.

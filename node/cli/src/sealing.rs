@@ -6,8 +6,10 @@
 //!  random line, secrets.toml, digest ─▶ secrets.seal_command ─▶ secrets.sealed ─▶ secrets.command ─▶ digest ─▶ settings
 //! ```
 
+use std::fs::{File, Metadata};
 use std::io::{self, Read, Write};
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd};
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -19,6 +21,7 @@ use rustix::process::{Pid, Signal, kill_process_group};
 use sha2::{Digest, Sha256};
 use zeroize::Zeroizing;
 
+use super::arguments::secrets::SealArguments;
 use super::secret_files::{is_root, pepper, system_users};
 use super::settings_file::{COMMAND, SEAL_COMMAND, SettingsFile};
 use super::{Failure, error_chain};
@@ -51,6 +54,12 @@ impl Sealing {
         };
         let unseal = words(COMMAND);
         (!unseal.is_empty()).then(|| Self { unseal, seal: words(SEAL_COMMAND), user, timeout: TIMEOUT })
+    }
+
+    /// Returns the commands that the options name, if they name any.
+    pub(super) fn named(options: &SealArguments, user: u32) -> Option<Self> {
+        let unseal = options.unseal_with.clone()?.0;
+        Some(Self { unseal, seal: options.seal_with.clone()?.0, user: Some(user), timeout: TIMEOUT })
     }
 
     /// Returns the text of the secrets.
@@ -122,21 +131,70 @@ impl Sealing {
     }
 }
 
+/// Refuses a variable that overrides an option, because the settings would then name another command than has run.
+pub(super) fn check_no_override(
+    options: &SealArguments,
+    variable: impl Fn(&str) -> Option<String>,
+) -> Result<(), Failure> {
+    let all = [(COMMAND, "--unseal-with", &options.unseal_with), (SEAL_COMMAND, "--seal-with", &options.seal_with)];
+    for (key, option, command) in all {
+        let name = mpss_config::variable_of(key);
+        if let (Some(command), Some(text)) = (command, variable(&name))
+            && mpss_config::typed_value(key, &text) != toml::Value::from(command.0.clone())
+        {
+            return Err(Failure::usage(format!("{name} names another command than {option}; unset the variable")));
+        }
+    }
+    Ok(())
+}
+
 /// Runs `secrets.command`, and returns the complete settings.
 pub(super) fn unseal_settings(settings: SealedSettings) -> Result<Settings, Failure> {
-    let sealed = settings.sealed_file.as_deref().map(read_sealed).transpose()?.unwrap_or_default();
+    let sealed = settings.sealed_file.as_deref().map(|path| read_sealed(path, settings.owner));
+    let sealed = sealed.transpose()?.unwrap_or_default();
     let sealing =
         Sealing { unseal: settings.command.clone(), seal: Vec::new(), user: settings.owner, timeout: TIMEOUT };
     settings.with_secrets(&sealing.unseal(&sealed)?).map_err(|error| Failure::usage(error_chain(&error)))
 }
 
-/// Reads `secrets.sealed`.
-pub(super) fn read_sealed(path: &Path) -> Result<Vec<u8>, Failure> {
-    std::fs::read(path).map_err(|error| {
+/// Reads `secrets.sealed` for a command from the settings file of `owner`.
+///
+/// Root refuses a file that `owner` cannot read, because a symbolic link would pass any file to that user's command.
+pub(super) fn read_sealed(path: &Path, owner: Option<u32>) -> Result<Vec<u8>, Failure> {
+    let unreadable = |error: io::Error| {
         let is_denied = error.kind() == io::ErrorKind::PermissionDenied;
         let remedy = if is_denied { "; run the command as the node's user (sudo -u mpss mpss …)" } else { "" };
         Failure::usage(format!("{}: {error}{remedy}", path.display()))
-    })
+    };
+    let mut file = File::open(path).map_err(unreadable)?;
+    if let Some(id) = owner.filter(|id| *id != 0 && is_root())
+        && !is_readable_by(&file, id).map_err(unreadable)?
+    {
+        return Err(Failure::usage(format!(
+            "{} is not readable by user {id}, who owns the settings file; if it has the secrets, give it to that user",
+            path.display()
+        )));
+    }
+    let mut sealed = Vec::new();
+    file.read_to_end(&mut sealed).map_err(unreadable)?;
+    Ok(sealed)
+}
+
+/// Returns `true` if `user` owns `file`, or can reach and read it. Supplementary groups and ACLs grant nothing here.
+fn is_readable_by(file: &File, user: u32) -> io::Result<bool> {
+    let own = file.metadata()?;
+    if own.uid() == user {
+        return Ok(true);
+    }
+    let group = system_users().into_iter().find(|known| known.id == user).map(|known| known.group);
+    let grants = |entry: &Metadata, bit: u32| {
+        let shift = if Some(entry.gid()) == group { 3 } else { 0 };
+        entry.uid() == user || (entry.mode() >> shift) & bit != 0
+    };
+    // The link that was opened may point elsewhere by now.
+    let opened = std::fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
+    let is_searchable = |dir: &Path| dir.metadata().is_ok_and(|dir| grants(&dir, 0o1));
+    Ok(grants(&own, 0o4) && opened.ancestors().skip(1).all(is_searchable))
 }
 
 /// Writes `input` to `child` and reads its output, until it has closed that and exited.
@@ -280,6 +338,51 @@ mod tests {
         }
         let sealing = shell("base64", "base64 -d");
         assert_ne!(sealing.seal(SECRETS).expect("sealed")[..16], sealing.seal(SECRETS).expect("sealed")[..16]);
+    }
+
+    #[test]
+    fn variable_that_overrides_an_option_is_refused() {
+        let options = SealArguments { seal_with: "new".parse().ok(), unseal_with: "new".parse().ok() };
+        for name in ["MPSS__SECRETS__COMMAND", "MPSS__SECRETS__SEAL_COMMAND"] {
+            let check = |options: &SealArguments, text: &str| {
+                check_no_override(options, |asked| (asked == name).then(|| text.to_owned()))
+            };
+            for text in [r#"["old"]"#, ""] {
+                assert!(check(&options, text).is_err_and(|failure| failure.message.contains(name)), "{text}");
+                assert_eq!(check(&SealArguments { seal_with: None, unseal_with: None }, text), Ok(()));
+            }
+            assert_eq!(check(&options, r#"["new"]"#), Ok(()));
+        }
+    }
+
+    #[test]
+    fn root_follows_a_link_only_to_a_file_that_the_owner_of_the_settings_can_read() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let [config, link, data, target] =
+            ["node.toml", SEALED_FILE, "data", "data/file"].map(|name| dir.path().join(name));
+        let set_mode =
+            |path: &Path, mode| std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)).expect("set");
+        std::fs::write(&config, "secrets.command = ['true']").expect("written");
+        // Only root can give a file away.
+        if !is_root() || std::os::unix::fs::chown(&config, Some(54_321), None).is_err() {
+            return;
+        }
+        std::fs::create_dir(&data).expect("created");
+        std::fs::write(&target, "hidden").expect("written");
+        std::os::unix::fs::symlink(&target, &link).expect("linked");
+        set_mode(dir.path(), 0o755);
+        for (dir_mode, file_mode, owner, reason) in [
+            (0o755, 0o640, 0, "is not readable by user 54321"),
+            (0o700, 0o644, 0, "is not readable by user 54321"),
+            (0o755, 0o644, 0, "has printed nothing"),
+            (0o755, 0o600, 54_321, "has printed nothing"),
+        ] {
+            set_mode(&data, dir_mode);
+            set_mode(&target, file_mode);
+            std::os::unix::fs::chown(&target, Some(owner), None).expect("given");
+            let failure = crate::settings_of(&config).expect_err(reason);
+            assert!(failure.message.contains(reason), "{dir_mode:o} {file_mode:o}: {failure}");
+        }
     }
 
     #[test]

@@ -45,6 +45,9 @@ Examples:
         files: DirArguments,
         /// The setting, such as vault.key
         key: String,
+        /// Confirm that no stored data needs this version of a key any more, as `mpss keys rotate` describes
+        #[arg(long)]
+        unused: bool,
     },
     /// Replace secrets.toml with secrets.sealed, or seal it with other commands
     ///

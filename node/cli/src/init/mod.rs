@@ -16,7 +16,7 @@ use super::arguments::{Host, InitArguments};
 use super::ca::now;
 use super::nodes_dir::{CA_FILE, NodesDir, SERVER_CA_FILE, SERVER_FILE, SourceFile};
 use super::province_secrets::secrets_heading;
-use super::sealing::Sealing;
+use super::sealing::{Sealing, check_no_override};
 use super::secret_files::pepper;
 use super::settings_file::{COMMAND, LISTENERS, SEAL_COMMAND, SettingsFile, listeners, read_text};
 use super::{Failure, Printer, initial_staff};
@@ -147,7 +147,8 @@ pub(super) fn run(arguments: &InitArguments, printer: &mut Printer) -> Result<()
 
 fn prepare(arguments: &InitArguments) -> Result<Output, Failure> {
     check_options(arguments)?;
-    let old = arguments.from.as_deref().map(NodesDir::read).transpose()?;
+    check_no_override(&arguments.commands, |name| std::env::var(name).ok())?;
+    let old = arguments.from.as_deref().map(|dir| NodesDir::read_copy(dir, &arguments.commands)).transpose()?;
     let known = old.as_ref().map(|old| old.key.province);
     let province = arguments.province.or(known).or(ProvinceId::new(DEFAULT_PROVINCE)).expect("a province");
     if let Some(known) = known.filter(|known| *known != province) {
@@ -163,9 +164,6 @@ fn prepare(arguments: &InitArguments) -> Result<Output, Failure> {
     }
     let sealing = Sealing::of(&shared.commands(), old.as_ref().map(|old| old.template().owner));
     let sealing = sealing.filter(|_| !shared.commands().values.is_empty());
-    if sealing.is_none() && old.as_ref().is_some_and(|old| old.sealing.is_some()) {
-        return Err(Failure::usage("--from has sealed secrets; name the commands with --seal-with and --unseal-with"));
-    }
     if sealing.is_some() {
         if let Some((key, _)) = arguments.assignments.iter().find(|(key, _)| mpss_config::is_secret(key)) {
             return Err(Failure::usage(format!(

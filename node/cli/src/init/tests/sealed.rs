@@ -56,12 +56,69 @@ async fn sealed_province_is_installed_renewed_and_moved_without_a_plaintext_key(
     assert!(at.certificate("etc/tls/server.pem").is_valid_for("d.test"));
     at.run("install @etc --join --into @joined --no-check");
     at.run("join group --config @joined/node.toml --data-dir @data --host d.test --number 4 --prepare");
-    at.run("init @new --from @gd --hosts e.test --first-number 5");
-    at.run("init @other --from @etc --hosts f.test --first-number 6 --seal-with base32 --unseal-with base32~-d");
+    at.run(&format!("init @new --from @gd --hosts e.test --first-number 5 {SEALED}"));
+    at.run(&format!("init @other --from @etc --hosts f.test --first-number 6 {SEALED}"));
     assert_eq!(at.certificate("new/ca.pem"), at.certificate("gd/ca.pem"));
     for config in ["etc/node.toml", "joined/node.toml", "new/nodes/node-5.toml", "other/nodes/node-6.toml"] {
         at.assert_sealed(config);
         assert_eq!(at.settings(config).disk.key, at.settings("gd/nodes/node-1.toml").disk.key);
+    }
+}
+
+#[test]
+fn init_from_a_copy_runs_no_command_of_that_copy() {
+    let at = Workspace::sealed();
+    let planted = format!("\"sh\", \"-c\", \"touch {}; base64 $0\"", at.path("witness").display());
+    at.write("etc/node.toml", &at.read("etc/node.toml").replace("\"base64\"", &planted));
+    at.fails("init @new --from @etc --hosts e.test", "--unseal-with");
+    at.run(&format!("init @new --from @etc --hosts e.test {SEALED}"));
+    at.settings("new/nodes/node-1.toml");
+    assert!(!at.path("witness").exists());
+    at.settings("etc/node.toml");
+    assert!(at.path("witness").exists());
+}
+
+#[test]
+fn removal_of_a_key_needs_confirmation_and_keeps_only_a_sealed_copy() {
+    for (options, name, copies) in
+        [(format!("{THREE_HOSTS} {SEALED}"), "sealed", 1), (THREE_HOSTS.to_owned(), "toml", 0)]
+    {
+        let at = Workspace::new();
+        at.run(&format!("init @gd {options}"));
+        for version in [2, 3] {
+            at.run(&format!("secrets set @gd vault.keys.{version} --random"));
+            at.run("secrets activate @gd vault");
+        }
+        let file = format!("gd/nodes/secrets.{name}");
+        let before = at.read(&file);
+        at.fails("secrets remove @gd vault.keys.2", "mpss keys rotate vault");
+        assert_eq!(at.read(&file), before);
+        at.run("secrets remove @gd vault.keys.2 --unused");
+        at.run("secrets set @gd sp.webhook_key --random");
+        assert_eq!(at.settings("gd/nodes/node-1.toml").key_versions["vault"].keys.len(), 2);
+        let kept = at.path("gd/retired").read_dir().into_iter().flatten().flatten();
+        let kept: Vec<String> = kept.map(|entry| fs::read_to_string(entry.path()).expect("text")).collect();
+        assert_eq!(kept, vec![before; copies]);
+    }
+}
+
+#[tokio::test]
+async fn seal_that_was_interrupted_before_the_settings_is_repeated() {
+    let at = Workspace::new();
+    at.run(&format!("init @gd {THREE_HOSTS}"));
+    let disk_key = at.settings("gd/nodes/node-1.toml").disk.key.clone();
+    for commands in [SEALED, "--seal-with base32 --unseal-with base32~-d"] {
+        let paths =
+            ["node-1.toml", "node-2.toml", "node-3.toml", "secrets.toml"].map(|name| at.path("gd/nodes").join(name));
+        let before = paths.map(|path| fs::read_to_string(&path).map(|text| (path, text)));
+        at.run(&format!("secrets seal @gd {commands}"));
+        for (path, text) in before.iter().flatten() {
+            write(path, text).expect("written");
+        }
+        at.fails("secrets seal @gd --seal-with rev --unseal-with rev", "secrets.command");
+        at.run(&format!("secrets seal @gd {commands}"));
+        at.assert_sealed("gd/nodes/node-3.toml");
+        assert_eq!(at.settings("gd/nodes/node-1.toml").disk.key, disk_key);
     }
 }
 
@@ -114,7 +171,7 @@ fn command_has_no_fallback_and_no_second_source() {
 async fn rotated_versions_reach_a_node_and_an_older_copy_does_not_undo_them() {
     let at = Workspace::sealed();
     let first = at.settings("etc/node.toml").vault.key.clone();
-    at.run("init @older --from @gd --hosts 192.0.2.1");
+    at.run(&format!("init @older --from @gd --hosts 192.0.2.1 {SEALED}"));
     // The master copy has neither of these keys.
     for name in ["etc/tls/partners/bank.client.pem", "etc/tls/next/44.key"] {
         write(&at.path(name), &at.read("etc/tls/server.pem")).expect("written");
@@ -126,7 +183,7 @@ async fn rotated_versions_reach_a_node_and_an_older_copy_does_not_undo_them() {
         at.run(INSTALL);
         assert_eq!(at.active_version(key), "1");
         at.run(&format!("secrets activate @gd {name}"));
-        at.run(&format!("secrets remove @gd {}", key.setting()));
+        at.run(&format!("secrets remove @gd {} --unused", key.setting()));
         at.run(INSTALL);
         assert_eq!(at.active_version(key), "2");
     }
