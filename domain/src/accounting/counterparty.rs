@@ -6,7 +6,6 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use crate::accounting::clearing::ClearingKind;
 use crate::base::bank_name::BankName;
 use crate::base::ids::{AccountId, DifferenceId, IssuedId, PayerId, ProvinceId, RailName, SpId};
 use crate::base::time::IdError;
@@ -102,15 +101,6 @@ impl Counterparty {
             RailName::Recharge => Self::Recharge,
             RailName::Upp => Self::UppAccounts,
             RailName::Custody => Self::Custody,
-        }
-    }
-
-    /// Returns the other kind that a line of `kind` may stand for. The OCS gets one request for refunds and credits alike.
-    pub(crate) const fn synonym_of(&self, kind: ClearingKind) -> Option<ClearingKind> {
-        match (self, kind) {
-            (Self::Ocs, ClearingKind::Refund) => Some(ClearingKind::Credit),
-            (Self::Ocs, ClearingKind::Credit) => Some(ClearingKind::Refund),
-            _ => None,
         }
     }
 

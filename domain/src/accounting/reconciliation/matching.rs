@@ -203,12 +203,8 @@ impl<'a> Matcher<'a> {
             }
             return self.store(Key::Unreadable(side.kind.clone(), side.our_id.clone(), side.their_id.clone()), side);
         };
-        let kind = self
-            .run
-            .counterparty
-            .synonym_of(kind)
-            .filter(|other| self.ours.find(*other, line).is_some())
-            .unwrap_or(kind);
+        let synonym = unmatched::synonym_of(&self.run.counterparty, kind);
+        let kind = synonym.filter(|other| self.ours.find(*other, line).is_some()).unwrap_or(kind);
         // The casts are safe: a readable line's amount and fee are at most `LINE_FEN_MAX`.
         let amount = Money::fen(line.amount_fen as i64);
         let unlisted = self.terms.channel_fees.as_ref().filter(|plan| !plan.itemized && line.fee_fen == 0);

@@ -37,6 +37,15 @@ pub(super) fn referenced_by(run: &Run, kind: ClearingKind, theirs: &Side) -> (Op
     (theirs.our_id.parse().ok(), serial, by_field_37)
 }
 
+/// Returns the other kind that a line of `kind` may stand for. The OCS gets one request for refunds and credits alike.
+pub(super) const fn synonym_of(party: &Counterparty, kind: ClearingKind) -> Option<ClearingKind> {
+    match (party, kind) {
+        (Counterparty::Ocs, ClearingKind::Refund) => Some(ClearingKind::Credit),
+        (Counterparty::Ocs, ClearingKind::Credit) => Some(ClearingKind::Refund),
+        _ => None,
+    }
+}
+
 /// Classifies a line by its id.
 pub(super) fn classify_line<'a>(state: &'a State, run: &Run, kind: ClearingKind, theirs: &Side) -> UnmatchedLine<'a> {
     let (id, serial, by_field_37) = referenced_by(run, kind, theirs);
@@ -110,7 +119,7 @@ fn classify_call<'a>(state: &'a State, run: &Run, kind: ClearingKind, named: &'a
             && (call.phase != Phase::Approved || call.rail == RailName::Ocs)
     };
     let mut calls = [named].into_iter().chain(state.calls_about(named.subject).filter(follows));
-    let kinds = [Some(kind), run.counterparty.synonym_of(kind)];
+    let kinds = [Some(kind), synonym_of(&run.counterparty, kind)];
     let Some(call) = calls.find(|call| kind_of(call.step).is_some_and(|kind| kinds.contains(&Some(kind)))) else {
         return UnmatchedLine::Plain(Class::TheirsOnly, Some(AnyId::of(named.id)));
     };
