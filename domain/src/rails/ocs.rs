@@ -47,13 +47,17 @@ impl State {
     /// refund of a capture that they have not executed, but the OCS would pay it.
     #[must_use]
     pub fn awaits_capture_outcome(&self, call: &Call) -> bool {
+        !call.phase.is_final() && self.refunds_undecided_capture(call)
+    }
+
+    /// Returns `true` for a refund at the OCS whose capture is not listed yet, or is listed with another amount.
+    pub(crate) fn refunds_undecided_capture(&self, call: &Call) -> bool {
         let capture = call.original.as_ref().filter(|original| original.step == CallStep::Capture);
         call.is_sent_once()
-            && !call.phase.is_final()
             && call.subject.payment().is_some()
-            && capture
-                .and_then(|capture| self.doubt_of(capture.call))
-                .is_some_and(|row| row.doubt_outcome == DoubtOutcome::Unknown && !row.status.is_final())
+            && capture.and_then(|capture| self.doubt_of(capture.call)).is_some_and(|row| {
+                matches!(row.doubt_outcome, DoubtOutcome::Unknown | DoubtOutcome::Disputed) && !row.status.is_final()
+            })
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) fn may_be_booked(row: &Difference) -> bool {
     matches!(row.class, Class::TheirsOnly | Class::RepeatedLine)
         && row.ours.is_none()
         && row.fen.is_positive()
-        && row.case.as_ref().is_some_and(|case| case.call.phase == Phase::Approved && case.call.step != CallStep::Hold)
+        && row.case.as_ref().is_some_and(|case| case.call.phase == Phase::Approved)
 }
 
 /// Returns `true` if the item is money that the subscriber has overpaid or underpaid, other than by a chargeback.

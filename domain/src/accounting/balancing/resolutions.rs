@@ -85,7 +85,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
             CallStep::Void | CallStep::Refund => is_undone || related::is_unexecuted(state, row),
             _ if row.class == Class::Chargeback => chargebacks::is_owed_to_subscriber(state, row),
             CallStep::Debit | CallStep::Capture => row.class != Class::InDoubt,
-            CallStep::Hold => is_charged_after_release(state, &case.call),
+            CallStep::Hold => case.call.rail == RailName::Ocs && row.class == Class::UndoneHere,
             _ => false,
         };
         row.class != Class::FeeDiffers
@@ -94,6 +94,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
             && row.item <= Money::REQUEST_MAX
             && case.call.rail.has_accounts()
             && failed_capture(state, &case.call).is_none()
+            && !state.refunds_undecided_capture(&case.call)
             && !related::may_be_booked(row)
             && (!case.is_correction || !related::has_loss(state, &case.call))
             && !chargebacks::would_pay_twice(state, &case.call, row.item)
@@ -134,11 +135,6 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
         Resolution::Explain if row.item == Money::ZERO => Some(Move::Nothing),
         _ => None,
     }
-}
-
-/// Returns `true` if a line about `hold` is a charge of a session at the OCS that we have released.
-fn is_charged_after_release(state: &State, hold: &Call) -> bool {
-    hold.rail == RailName::Ocs && state.calls_about(hold.subject).any(|call| call.step.cancels_authorization())
 }
 
 /// Returns `true` if a prize counts as paid only because of the unexecuted credit that `row` concerns.

@@ -193,7 +193,7 @@ impl<'a> Matcher<'a> {
         let is_ocs = self.run.counterparty == Counterparty::Ocs;
         let line = &TheirLine { our_id: if is_ocs { ocs::last_field(line.our_id) } else { line.our_id }, ..*line };
         // An OCS also lists the sessions that were released or have expired.
-        if is_ocs && line.unreadable.is_none() && line.amount_fen == 0 && line.fee_fen == 0 {
+        if is_ocs && line.unreadable.is_none() && line.status != "open" && line.amount_fen == 0 && line.fee_fen == 0 {
             return self.findings.count(Class::Matched, Money::ZERO);
         }
         let Some(kind) = line.readable_kind() else {

@@ -103,9 +103,15 @@ fn classify_id(state: &State, party: &Counterparty, kind: ClearingKind, id: AnyI
     if is_ours { Class::TheirsOnly } else { Class::UnknownOrder }
 }
 
+fn is_released(state: &State, hold: &Call) -> bool {
+    state.calls_about(hold.subject).any(|call| call.step.cancels_authorization())
+}
+
 fn classify_call<'a>(state: &'a State, run: &Run, kind: ClearingKind, named: &'a Call) -> UnmatchedLine<'a> {
     let abandoned = match (named.step, &named.original) {
         (CallStep::Undo, Some(original)) => Some(original.call),
+        // The OCS has charged a session that we have released.
+        (CallStep::Hold, _) if named.rail == RailName::Ocs && is_released(state, named) => Some(named.id),
         _ => (named.phase == Phase::Superseded).then_some(named.id),
     };
     if let Some(id) =
