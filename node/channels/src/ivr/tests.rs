@@ -209,7 +209,8 @@ fn of<'a>(gateway: &'a str, call: &'a str, (caller, started_at, step): (u64, u64
 
 #[test]
 fn token_is_valid_for_one_step_of_one_call() {
-    let (key, own) = ([7; 32], of("gz", "c-1", (18_900_000_001, 1_000, 2)));
+    let key = [7; 32];
+    let own = of("gz", "c-1", (18_900_000_001, 1_000, 2));
     for position in POSITIONS {
         for language in [Language::Chinese, Language::English] {
             let call_state = CallState { attempts: 2, ..CallState::at(position, language) };

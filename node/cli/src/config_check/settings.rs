@@ -110,7 +110,8 @@ pub(super) fn check_certificates(settings: &Settings, tls: &NodeTls, now: i64, r
     if !tls.secures_api() {
         return;
     }
-    let (server, host) = (read(&dir.join("server.pem"), Certificate::all_in), own_host(settings));
+    let server = read(&dir.join("server.pem"), Certificate::all_in);
+    let host = own_host(settings);
     match server.unwrap_or_default().first() {
         Some(server) if server.is_valid_for(&host) => report.ok("certificates", format!("server.pem names {host}")),
         Some(_) => {

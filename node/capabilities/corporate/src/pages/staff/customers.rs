@@ -22,7 +22,8 @@ async fn find(
     text: &str,
     filters: &[(&str, &str)],
 ) -> Result<CorporateCustomerListResponse, ApiProblem> {
-    let (code, mut call) = (plain_id(text), customers::customers(filters));
+    let code = plain_id(text);
+    let mut call = customers::customers(filters);
     if code.parse::<CreditCode>().is_ok() {
         call = call.query(&[("credit_code", code.as_str())]);
     } else if !text.is_empty() {
