@@ -47,18 +47,18 @@ impl State {
     /// refund of a capture that they have not executed, but the OCS would pay it.
     #[must_use]
     pub fn awaits_capture_outcome(&self, call: &Call) -> bool {
-        !call.phase.is_final() && self.refunds_undecided_capture(call)
+        !call.phase.is_final() && refunds_undecided_capture(self, call)
     }
+}
 
-    /// Returns `true` for a refund at the OCS whose capture is not listed yet, or is listed with another amount.
-    pub(crate) fn refunds_undecided_capture(&self, call: &Call) -> bool {
-        let capture = call.original.as_ref().filter(|original| original.step == CallStep::Capture);
-        call.is_sent_once()
-            && call.subject.payment().is_some()
-            && capture.and_then(|capture| self.doubt_of(capture.call)).is_some_and(|row| {
-                matches!(row.doubt_outcome, DoubtOutcome::Unknown | DoubtOutcome::Disputed) && !row.status.is_final()
-            })
-    }
+/// Returns `true` for a refund at the OCS whose capture is not listed yet, or is listed with another amount.
+pub(crate) fn refunds_undecided_capture(state: &State, call: &Call) -> bool {
+    let capture = call.original.as_ref().filter(|original| original.step == CallStep::Capture);
+    call.is_sent_once()
+        && call.subject.payment().is_some()
+        && capture.and_then(|capture| state.doubt_of(capture.call)).is_some_and(|row| {
+            matches!(row.doubt_outcome, DoubtOutcome::Unknown | DoubtOutcome::Disputed) && !row.status.is_final()
+        })
 }
 
 /// Returns the last moment for the capture of a grant that is valid for `valid_ms`. The time counts from the request,

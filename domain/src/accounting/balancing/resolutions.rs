@@ -25,7 +25,7 @@ use crate::corporate::differences::{self, CorporateMove};
 use crate::fulfilment::lottery::awards::{PrizeStatus, credit};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
-use crate::rails::{calls, payment_calls};
+use crate::rails::{calls, ocs, payment_calls};
 use crate::restore::hold;
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
@@ -94,7 +94,7 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
             && row.item <= Money::REQUEST_MAX
             && case.call.rail.has_accounts()
             && failed_capture(state, &case.call).is_none()
-            && !state.refunds_undecided_capture(&case.call)
+            && !ocs::refunds_undecided_capture(state, &case.call)
             && !related::may_be_booked(row)
             && (!case.is_correction || !related::has_loss(state, &case.call))
             && !chargebacks::would_pay_twice(state, &case.call, row.item)
