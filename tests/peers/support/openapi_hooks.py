@@ -223,6 +223,9 @@ def is_non_schema_error(problem, case):
     if case.path == "/v1/cluster/reencrypt" and code == "invalid_id":
         # The cursor is a customer code.
         return field == "cursor"
+    if code == "invalid_value" and field == "quantity":
+        # A charge states an amount or a quantity, not both.
+        return isinstance(case.body, dict) and case.body.get("amount") is not None
     if case.media_type == "text/csv":
         # The columns of a CSV body are described only in prose.
         return code in ("unknown_field", "duplicate_field") or code in NON_SCHEMA_ERRORS
