@@ -59,7 +59,7 @@ fn payment_at_a_forgetful_ocs_violates_no_property() {
     let report = passes(&["sweep", "ocs", "--seeds", "1..3", "--require", "nothing"]);
     assert!(report.contains("3 seeds, 0 violations"), "{report}");
     for case in [
-        "calls: refund abandoned",
+        "refund abandoned",
         "OCS: 5012 to a repeat",
         "OCS: 3002 after execution",
         "OCS: requests during a reconnect",
