@@ -9,6 +9,7 @@ import contextlib
 import datetime
 import hashlib
 import importlib
+import json
 import os
 import re
 import signal
@@ -24,6 +25,7 @@ from support.compliance import AWAY, FIRST_DAY, HOME, accept_orders, simulate
 from support.nation import PASSWORD, SERVING, Nation
 from support.processes import run
 from support.production import PUBLIC, ProductionNation
+from support.signatures import COVERED, KeyResolver, Message, algorithms
 
 RESERVE_AMOUNT = """<s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/"
     xmlns:h="http://www.chinatelecom.com.cn/schema/ctcc/common/v2_1"
@@ -149,6 +151,19 @@ class Merchant:
         till = self.send(f"POST /v1/sps/{self.sp}/terminals", {"name": "收银台", "kind": "portal", "product_id": self.product})["terminal_id"]
         return self.send(f"POST /v1/terminals/{till}/sales", {"reference": "R-1", "payment_code": code["payment_code"]})["order_id"]
 
+    def request_charge(self, msisdn):
+        from http_message_signatures import HTTPMessageSigner
+
+        secret = bytes(range(32))
+        key = self.send(f"POST /v1/sps/{self.sp}/keys", {"key_id": "shop", "algorithm": "hmac-sha256", "secret": secret.hex()})
+        self.staff.approve(self.staff.bao, key["approval_id"])
+        listener = self.nation.client(HOME, 1, PUBLIC + 4)
+        content = json.dumps({"msisdn": msisdn, "product_id": self.product}).encode()
+        message = Message("POST", f"{listener.url}/v1/sp/charges", {"Content-Type": "application/json", "Idempotency-Key": "charge"})
+        signer = HTTPMessageSigner(signature_algorithm=algorithms()["hmac-sha256"], key_resolver=KeyResolver(private=secret))
+        signer.sign(message, key_id=f"{self.sp}/shop", nonce=os.urandom(12).hex(), label="sp", covered_component_ids=COVERED, body=content)
+        return listener.request_once("POST", "/v1/sp/charges", content, message.headers).body["order_id"]
+
     def join_isag(self):
         """Gives the SP its key and its number at the ISAG. The nodes read the number when they restart."""
         key = self.send(f"POST /v1/sps/{self.sp}/keys", {"key_id": "isag", "algorithm": "isag-md5", "secret": self.ISAG_SECRET})
@@ -187,6 +202,7 @@ def test_python_client_reads_orders_of_every_channel_and_status(mpss, shop, part
 
         refunded, reversed_, *_ = [read(sell(buyer, channel=channel), "delivered") for channel in ("web", "wap", "sms", "ivr", "app")]
         read(merchant.sell_at_till(buyer), "delivered")
+        read(merchant.request_charge(undecided), "awaiting_confirmation")
         read(merchant.reserve_at_isag(reserving), "reserved")
         for status in ("partly_refunded", "refunded"):
             merchant.send(f"POST /v1/orders/{refunded}/refunds", {"amount": "1.00", "reason": "cold"})
