@@ -35,12 +35,12 @@ fn check_rate_limit(state: &State, from: Msisdn, messages_max: usize) -> Result<
 pub enum SmsCommandKind {
     /// Moves money. An identical message is a duplicate for all of [`DEDUPLICATION_MS`].
     Payment,
-    /// Changes an account. An identical message is new after [`REPEATED_MS`] if another came in between, so that the
+    /// Changes an account. An identical message is new after 20 seconds if another came in between, so that the
     /// sequence freeze, unfreeze, freeze runs all three commands.
     Setting,
-    /// Reads data. An identical message is new after [`REPEATED_MS`], because the result may have changed.
+    /// Reads data. An identical message is new after 20 seconds, because the result may have changed.
     Query,
-    /// Is safe to repeat, like freezing an account. An identical message is new after [`REPEATED_MS`], because the
+    /// Is safe to repeat, like freezing an account. An identical message is new after 20 seconds, because the
     /// account may have changed through another channel. The rate limit is twice [`INBOUND_MAX`].
     Idempotent,
 }
