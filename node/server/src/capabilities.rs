@@ -11,11 +11,12 @@ use mpss_core::serving::Serving;
 use mpss_pages::capability::Capability;
 use mpss_pages::catalogue::Catalogue;
 use mpss_pages::portal::SiteMap;
+use mpss_pages::task::Tasks;
 use serde_json::Value;
 
 use crate::{docs, openapi};
 
-/// Everything that a node serves. Links within a section of the console's sidebar appear in this order.
+/// Everything that a node serves. The tabs of an entry of the console's sidebar appear in this order.
 pub const CAPABILITIES: &[Capability] = &[
     mpss_payments::PAYMENTS,
     mpss_accounting::ACCOUNTING,
@@ -41,8 +42,11 @@ static DOCUMENT: LazyLock<Value> =
     LazyLock::new(|| serde_json::to_value(&ROUTES.document).expect("the document is JSON"));
 
 /// All pages and generated forms.
-pub static SITE_MAP: SiteMap =
-    SiteMap { capabilities: CAPABILITIES, catalogue: LazyLock::new(|| Catalogue::new(&DOCUMENT, CAPABILITIES)) };
+pub static SITE_MAP: SiteMap = SiteMap {
+    capabilities: CAPABILITIES,
+    catalogue: LazyLock::new(|| Catalogue::new(&DOCUMENT, CAPABILITIES)),
+    tasks: LazyLock::new(|| Tasks::new(&DOCUMENT, CAPABILITIES)),
+};
 
 /// Builds the API of a node. The returned client calls it in process and creates the router of each listener.
 #[must_use]

@@ -62,6 +62,9 @@ pub struct ApiProblem {
     /// The field that caused the error.
     #[serde(default)]
     pub field: Option<String>,
+    /// For a rejected file: the first invalid line, or 0 for the whole file.
+    #[serde(default)]
+    pub line: Option<u32>,
 }
 
 impl From<Problem> for ApiProblem {

@@ -34,7 +34,7 @@ const ECHO_CHARS_MAX: usize = 64;
 pub struct Problem {
     cause: Cause,
     status: u16,
-    detail: Option<Cow<'static, str>>,
+    detail: Option<Box<Detail>>,
     field: Option<Cow<'static, str>>,
     order: Option<OrderId>,
     /// The pending approval request and its log index. Not an error: it only makes the handler return early.
@@ -45,6 +45,13 @@ pub struct Problem {
     replayed: bool,
     /// Whether this request can never succeed, although its code is retryable in general.
     is_permanent: bool,
+}
+
+/// The description of one occurrence of a problem.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Detail {
+    english: Cow<'static, str>,
+    chinese: Option<Cow<'static, str>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +76,7 @@ pub struct ProblemDocument<'a> {
     status: u16,
     /// English description of this occurrence.
     detail: &'a str,
-    /// Chinese summary of the problem type.
+    /// Chinese description of this occurrence, or else of the problem type.
     #[schema(example = "余额不足")]
     detail_zh: &'a str,
     /// Stable error code. A newer server may return codes that this document does not list.
@@ -139,7 +146,7 @@ impl Problem {
     /// Creates a problem with a description of this occurrence.
     #[must_use]
     pub fn detailed(code: ErrorCode, detail: impl Into<Cow<'static, str>>) -> Self {
-        Self { detail: Some(detail.into()), ..Self::new(code) }
+        Self::new(code).with_detail(detail)
     }
 
     /// Creates a problem that names the invalid field, parameter or header. An owned name may come from the caller, so
@@ -156,10 +163,10 @@ impl Problem {
     /// Creates a problem for a business refusal: 403 for a missing permission, otherwise 422.
     #[must_use]
     pub fn refused(refusal: Refusal) -> Self {
-        Self {
+        let problem = Self {
             cause: Cause::Refused(refusal),
             status: if refusal == Refusal::NotPermitted { 403 } else { 422 },
-            detail: if let Refusal::QuotaExceeded(quota) = refusal { Some(quota.message_en().into()) } else { None },
+            detail: None,
             field: (refusal == Refusal::AmountNeeded).then_some(Cow::Borrowed("amount")),
             order: None,
             pending_approval: None,
@@ -167,7 +174,8 @@ impl Problem {
             retry_after_s: matches!(refusal, Refusal::SpBusy | Refusal::ProvinceBusy).then_some(RETRY_AFTER_S),
             replayed: false,
             is_permanent: false,
-        }
+        };
+        if let Refusal::QuotaExceeded(quota) = refusal { problem.with_detail(quota.message_en()) } else { problem }
     }
 
     /// Creates a 404 problem; `refusal` names the missing resource.
@@ -206,7 +214,8 @@ impl Problem {
     /// Sets the position in an uploaded file that the refusal is about.
     #[must_use]
     pub fn with_position(self, position: mpss_formats::Fault) -> Self {
-        Self { detail: Some(position.to_string().into()), position: Some(Box::new(position)), ..self }
+        let problem = self.with_detail(position.to_string());
+        Self { position: Some(Box::new(position)), ..problem }
     }
 
     /// Marks the problem as not retryable, regardless of its code.
@@ -251,14 +260,23 @@ impl Problem {
     /// Sets the description of this occurrence.
     #[must_use]
     pub fn with_detail(mut self, detail: impl Into<Cow<'static, str>>) -> Self {
-        self.detail = Some(detail.into());
+        self.detail = Some(Box::new(Detail { english: detail.into(), chinese: None }));
+        self
+    }
+
+    /// Adds the Chinese translation of the description of this occurrence, if there is a description.
+    #[must_use]
+    pub fn in_chinese(mut self, translation: impl Into<Cow<'static, str>>) -> Self {
+        if let Some(detail) = &mut self.detail {
+            detail.chinese = Some(translation.into());
+        }
         self
     }
 
     /// Returns the description of this occurrence.
     #[must_use]
     pub fn detail_text(&self) -> Option<&str> {
-        self.detail.as_deref()
+        self.detail.as_ref().map(|detail| &*detail.english)
     }
 
     /// Returns the name of the invalid field.
@@ -309,12 +327,13 @@ impl Problem {
             Cause::Refused(Refusal::QuotaExceeded(quota)) => Some(quota.message_zh()),
             _ => None,
         };
+        let translation = self.detail.as_ref().and_then(|detail| detail.chinese.as_deref());
         let body = ProblemDocument {
             kind: ProblemType(self.code()),
             title,
             status: self.status,
-            detail: self.detail.as_deref().or(with_subject.as_deref()).or(explained).unwrap_or(title),
-            detail_zh: with_subject_zh.as_deref().unwrap_or(zh),
+            detail: self.detail_text().or(with_subject.as_deref()).or(explained).unwrap_or(title),
+            detail_zh: translation.or(with_subject_zh.as_deref()).unwrap_or(zh),
             code: self.code(),
             number,
             retryable: retryable && !self.is_permanent,

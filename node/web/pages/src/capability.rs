@@ -5,6 +5,7 @@ use mpss_core::supervision::LeaderJob;
 
 use crate::navigation::Link;
 use crate::page::Page;
+use crate::task::Task;
 
 /// The endpoints, pages and jobs of one capability. Each crate in `node/capabilities` exports one, and the server lists them.
 pub struct Capability {
@@ -14,6 +15,8 @@ pub struct Capability {
     pub pages: fn() -> Vec<Page>,
     /// The links in the console's sidebar.
     pub navigation: &'static [Link],
+    /// Returns the tasks that have a form in the console.
+    pub tasks: fn() -> Vec<Task>,
     /// The texts of the generated forms of the endpoints.
     pub labels: FormLabels,
     /// The jobs that a province's leader runs.

@@ -92,37 +92,7 @@ impl<'a> Console<'a> {
 
     /// Returns the display name of a counterparty.
     pub fn party(&self, party: &Counterparty) -> String {
-        let (zh, en) = match party {
-            Counterparty::Sp(sp) => return self.sp_name(*sp),
-            Counterparty::Province(province) => return self.request.province_name(&province.to_string()),
-            Counterparty::Agent(name) => return format!("{} {name}", self.t("代理点", "Agent")),
-            Counterparty::Corporate(id) => {
-                let names = self.state.payer(*id).and_then(|payer| {
-                    Some(format!("{} · {}", self.state.corporate_customer(payer.customer)?.name, payer.name))
-                });
-                return names.unwrap_or_else(|| id.to_string());
-            }
-            Counterparty::Bank => ("银行", "Bank"),
-            Counterparty::NamedBank(name) => match name.as_str() {
-                "wechat" => ("微信支付", "WeChat Pay"),
-                "alipay" => ("支付宝", "Alipay"),
-                name => return format!("{} {name}", self.party(&Counterparty::Bank)),
-            },
-            Counterparty::NamedCustody(name) => return format!("{} {name}", self.party(&Counterparty::Custody)),
-            Counterparty::Ismp => ("ISMP（话费）", "ISMP (phone bill)"),
-            Counterparty::Ocs => ("在线计费系统（话费）", "OCS (phone bill)"),
-            Counterparty::Recharge => ("充值平台", "Recharge platform"),
-            Counterparty::Upp => ("UPP 订单", "UPP orders"),
-            Counterparty::UppAccounts => ("UPP 账户", "UPP accounts"),
-            Counterparty::Billing => ("计费系统", "Billing"),
-            Counterparty::Custody => ("备付金存管银行", "Custody bank"),
-            Counterparty::EverySp => ("所有商户", "All merchants"),
-            Counterparty::EveryAgent => ("所有代理点", "All agents"),
-            Counterparty::OwnFunds => ("自有资金", "Own funds"),
-            Counterparty::Owner(wallet) => return format!("{} {wallet}", self.t("余额认领人", "Owner of wallet")),
-            Counterparty::Sender(entry) => return format!("{} {entry}", self.t("误入款汇款人", "Sender of receipt")),
-        };
-        self.t(zh, en).to_owned()
+        party_name(&self.state, self.lang, party)
     }
 
     /// Returns the counterparty's name, linked to its page under `pages`.
@@ -164,6 +134,43 @@ impl<'a> Console<'a> {
     }
 }
 
+/// Returns the display name of a counterparty.
+pub fn party_name(state: &State, lang: Lang, party: &Counterparty) -> String {
+    let (zh, en) = match party {
+        Counterparty::Sp(sp) => return state.sp(*sp).map_or_else(|| sp.to_string(), |row| row.name.clone()),
+        Counterparty::Province(province) => return crate::labels::province_name(lang, *province).to_owned(),
+        Counterparty::Agent(name) => return format!("{} {name}", lang.t("代理点", "Agent")),
+        Counterparty::Corporate(id) => {
+            let names = state
+                .payer(*id)
+                .and_then(|payer| Some(format!("{} · {}", state.corporate_customer(payer.customer)?.name, payer.name)));
+            return names.unwrap_or_else(|| id.to_string());
+        }
+        Counterparty::Bank => ("银行", "Bank"),
+        Counterparty::NamedBank(name) => match name.as_str() {
+            "wechat" => ("微信支付", "WeChat Pay"),
+            "alipay" => ("支付宝", "Alipay"),
+            name => return format!("{} {name}", party_name(state, lang, &Counterparty::Bank)),
+        },
+        Counterparty::NamedCustody(name) => {
+            return format!("{} {name}", party_name(state, lang, &Counterparty::Custody));
+        }
+        Counterparty::Ismp => ("ISMP（话费）", "ISMP (phone bill)"),
+        Counterparty::Ocs => ("在线计费系统（话费）", "OCS (phone bill)"),
+        Counterparty::Recharge => ("充值平台", "Recharge platform"),
+        Counterparty::Upp => ("UPP 订单", "UPP orders"),
+        Counterparty::UppAccounts => ("UPP 账户", "UPP accounts"),
+        Counterparty::Billing => ("计费系统", "Billing"),
+        Counterparty::Custody => ("备付金存管银行", "Custody bank"),
+        Counterparty::EverySp => ("所有商户", "All merchants"),
+        Counterparty::EveryAgent => ("所有代理点", "All agents"),
+        Counterparty::OwnFunds => ("自有资金", "Own funds"),
+        Counterparty::Owner(wallet) => return format!("{} {wallet}", lang.t("余额认领人", "Owner of wallet")),
+        Counterparty::Sender(entry) => return format!("{} {entry}", lang.t("误入款汇款人", "Sender of receipt")),
+    };
+    lang.t(zh, en).to_owned()
+}
+
 /// Returns the ids selected in the submitted form. Fails if there are none.
 pub fn selected_ids(request: &PageRequest) -> Result<Vec<&str>, ApiProblem> {
     let none = || ApiProblem {
@@ -172,6 +179,7 @@ pub fn selected_ids(request: &PageRequest) -> Result<Vec<&str>, ApiProblem> {
         detail: "Select at least one row.".to_owned(),
         detail_zh: "请至少勾选一项。".to_owned(),
         field: Some("id".to_owned()),
+        line: None,
     };
     Some(request.form.all("id")).filter(|ids| !ids.is_empty()).ok_or_else(none)
 }

@@ -5,16 +5,28 @@ use mpss_domain::{Msisdn, without_grouping};
 use zeroize::Zeroizing;
 
 /// Maximum number of fields in a form.
-pub(crate) const FIELDS_MAX: usize = 64;
+const FIELDS_MAX: usize = 64;
+/// Maximum number of fields in a staff user's form, which may have rows.
+pub(crate) const STAFF_FIELDS_MAX: usize = 2_048;
 
 /// Form fields by name. If a name repeats, [`Fields::get`] returns the first value.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fields(Vec<(String, String)>);
 
+/// Returns true for a path, with any query, that a browser cannot read as the URL of another site.
+pub(crate) fn is_local_path(path: &str) -> bool {
+    let is_plain = |letter: char| letter.is_ascii_graphic() && letter != '\\';
+    path.starts_with('/') && !path.starts_with("//") && path.chars().all(is_plain)
+}
+
 impl Fields {
     /// Parses a form, skipping fields that are not percent-encoded UTF-8.
     pub fn read(text: &str) -> Self {
-        let pairs = text.split('&').filter(|part| !part.is_empty()).take(FIELDS_MAX);
+        Self::read_at_most(text, FIELDS_MAX)
+    }
+
+    pub(crate) fn read_at_most(text: &str, fields_max: usize) -> Self {
+        let pairs = text.split('&').filter(|part| !part.is_empty()).take(fields_max);
         Self(
             pairs
                 .filter_map(|part| {
@@ -29,7 +41,21 @@ impl Fields {
 
     /// Returns the trimmed value of a field; empty if it is absent.
     pub fn get(&self, name: &str) -> &str {
-        self.0.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value.trim())
+        self.verbatim(name).trim()
+    }
+
+    /// Like [`Fields::get`], without trimming.
+    pub(crate) fn verbatim(&self, name: &str) -> &str {
+        self.0.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value)
+    }
+
+    /// Returns `true` if the form has this field, even if it is empty.
+    pub fn has(&self, name: &str) -> bool {
+        self.0.iter().any(|(known, _)| known == name)
+    }
+
+    pub(crate) fn push(&mut self, name: String, value: String) {
+        self.0.push((name, value));
     }
 
     /// Returns a field as a normalized phone number, or unchanged if it is not one.
@@ -44,9 +70,7 @@ impl Fields {
 
     /// Returns a field that holds a path of this site, unless it could lead to another site.
     pub fn local_path(&self, name: &str) -> Option<&str> {
-        let is_plain = |letter: char| letter.is_ascii_graphic() && letter != '\\';
-        self.non_empty(name)
-            .filter(|path| path.starts_with('/') && !path.starts_with("//") && path.chars().all(is_plain))
+        self.non_empty(name).filter(|path| is_local_path(path))
     }
 
     /// Returns all values of a repeated field.

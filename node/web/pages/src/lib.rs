@@ -38,6 +38,8 @@ pub mod reads;
 pub mod request;
 pub mod routes;
 pub mod session;
+mod start_page;
+pub mod task;
 pub mod terms;
 mod unmasking;
 pub mod upload;

@@ -13,6 +13,8 @@ use zeroize::Zeroizing;
 
 use crate::{ErrorCode, Problem};
 
+const UNKNOWN_FORMAT: &str = "格式不正确，请核对是否完整、有无多余字符";
+
 /// Parses a field of a request.
 pub fn parse<T: Value>(field: &'static str, input: &Input<T>) -> Result<T::Parsed, Problem> {
     parse_as::<T>(field, input)
@@ -29,14 +31,14 @@ pub fn parse_as<T: Value>(field: &'static str, text: &str) -> Result<T::Parsed, 
 }
 
 fn invalid(field: &'static str, InvalidValue { kind, detail }: InvalidValue) -> Problem {
-    let code = match kind {
-        ValueKind::Amount => ErrorCode::InvalidAmount,
-        ValueKind::Time => ErrorCode::InvalidTime,
-        ValueKind::Id => ErrorCode::InvalidId,
-        ValueKind::PhoneNumber => ErrorCode::InvalidMsisdn,
-        ValueKind::Choice => ErrorCode::InvalidChoice,
+    let (code, zh) = match kind {
+        ValueKind::Amount => (ErrorCode::InvalidAmount, "请输入不超过 1000 万元的金额，最多两位小数，如 12.50"),
+        ValueKind::Time => (ErrorCode::InvalidTime, "请输入有效的日期或时间"),
+        ValueKind::Id => (ErrorCode::InvalidId, UNKNOWN_FORMAT),
+        ValueKind::PhoneNumber => (ErrorCode::InvalidMsisdn, "请输入 11 位手机号码"),
+        ValueKind::Choice => (ErrorCode::InvalidChoice, "请从可选项中选择"),
     };
-    Problem::field(code, field, detail)
+    Problem::field(code, field, detail).in_chinese(zh)
 }
 
 /// Parses a subscriber number, removing the prefixes `+86`, `86` and `tel:`.
@@ -51,13 +53,16 @@ pub fn lenient_msisdn(field: &'static str, text: &str) -> Result<Msisdn, Problem
 
 /// Parses a SHA-256 digest, in any form that common tools print.
 pub fn sha256(field: &'static str, text: &str) -> Result<[u8; 32], Problem> {
-    mpss_domain::base::hex_digest::parse_sha256(text)
-        .ok_or_else(|| Problem::field(ErrorCode::InvalidValue, field, "a SHA-256 digest as 64 hexadecimal digits"))
+    mpss_domain::base::hex_digest::parse_sha256(text).ok_or_else(|| {
+        Problem::field(ErrorCode::InvalidValue, field, "a SHA-256 digest as 64 hexadecimal digits")
+            .in_chinese("请输入 64 位十六进制的 SHA-256 摘要")
+    })
 }
 
 /// Parses an id.
 pub fn id<T: FromStr<Err = IdError>>(field: &'static str, text: &str) -> Result<T, Problem> {
-    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidId, field, detail))
+    text.parse()
+        .map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidId, field, detail).in_chinese(UNKNOWN_FORMAT))
 }
 
 /// Parses a province code.
@@ -70,7 +75,7 @@ pub fn sms_code(field: &'static str, text: &str) -> Result<u32, Problem> {
     let text = ungrouped(text);
     let is_six_digits = text.len() == 6 && text.bytes().all(|byte| byte.is_ascii_digit());
     let code = text.parse::<u32>().ok().filter(|_| is_six_digits);
-    code.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, field, "six digits"))
+    code.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, field, "six digits").in_chinese("请输入 6 位数字"))
 }
 
 /// Parses a payment password. The error never echoes the input.
@@ -91,7 +96,8 @@ pub fn bank_account(field: &'static str, text: &str) -> Result<Zeroizing<String>
     if (8..=32).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit()) {
         Ok(digits)
     } else {
-        Err(Problem::field(ErrorCode::InvalidValue, field, "an account number has 8 to 32 digits"))
+        Err(Problem::field(ErrorCode::InvalidValue, field, "an account number has 8 to 32 digits")
+            .in_chinese("账号应为 8 至 32 位数字"))
     }
 }
 
@@ -124,7 +130,8 @@ pub fn within<T: PartialOrd + fmt::Display>(
         Ok(value)
     } else {
         let detail = format!("from {} to {}", range.start(), range.end());
-        Err(Problem::field(ErrorCode::OutOfRange, field, detail))
+        let zh = format!("应在 {} 至 {} 之间", range.start(), range.end());
+        Err(Problem::field(ErrorCode::OutOfRange, field, detail).in_chinese(zh))
     }
 }
 

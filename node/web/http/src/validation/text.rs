@@ -12,29 +12,31 @@ const REASON_LETTERS_MIN: usize = 4;
 
 /// Validates a string of 1 to `chars_max` characters (not bytes).
 pub fn text(field: &'static str, value: &str, chars_max: usize) -> Result<String, Problem> {
-    let reject = |detail: String| Err(Problem::field(ErrorCode::InvalidText, field, detail));
+    let reject =
+        |detail: String, zh: &str| Err(Problem::field(ErrorCode::InvalidText, field, detail).in_chinese(zh.to_owned()));
+    let unusual = "含有换行、不可见字符或特殊符号，请删除后重新输入";
     // A character has at most four bytes, so the first test also limits the work below.
     if value.len() > chars_max * 4 || value.chars().count() > chars_max {
-        return reject(format!("at most {chars_max} characters"));
+        return reject(format!("at most {chars_max} characters"), &format!("最多 {chars_max} 个字"));
     }
     if value.trim().is_empty() {
-        return reject("must not be empty".to_owned());
+        return reject("must not be empty".to_owned(), "请填写此项");
     }
     if value.trim() != value {
-        return reject("must not begin or end with white space".to_owned());
+        return reject("must not begin or end with white space".to_owned(), "首尾不能有空格");
     }
     let mut marks = 0;
     for char in value.chars() {
         if let Some(reason) = forbidden_reason(char) {
-            return reject(format!("contains U+{:04X}, {reason}", u32::from(char)));
+            return reject(format!("contains U+{:04X}, {reason}", u32::from(char)), unusual);
         }
         marks = if is_combining(char) { marks + 1 } else { 0 };
         if marks > COMBINING_MARKS_MAX {
-            return reject(format!("contains more than {COMBINING_MARKS_MAX} combining marks in a row"));
+            return reject(format!("contains more than {COMBINING_MARKS_MAX} combining marks in a row"), unusual);
         }
     }
     if value.chars().next().is_some_and(is_combining) {
-        return reject("begins with a combining mark".to_owned());
+        return reject("begins with a combining mark".to_owned(), unusual);
     }
     Ok(value.to_owned())
 }
@@ -47,7 +49,8 @@ pub fn unmasking_reason(field: &'static str, value: &str) -> Result<String, Prob
         let detail = format!(
             "give the reason in words, with at least {REASON_LETTERS_MIN} different letters or Chinese characters"
         );
-        return Err(Problem::field(ErrorCode::InvalidText, field, detail));
+        let zh = format!("请用文字说明事由，至少包含 {REASON_LETTERS_MIN} 个不同的汉字或字母");
+        return Err(Problem::field(ErrorCode::InvalidText, field, detail).in_chinese(zh));
     }
     Ok(reason)
 }
@@ -70,7 +73,8 @@ const URL_BYTES_MAX: usize = 1_024;
 
 /// Validates an HTTP or HTTPS URL that has a host and no user name, such as a webhook target.
 pub fn url(field: &'static str, value: &str) -> Result<String, Problem> {
-    let reject = |detail: &'static str| Err(Problem::field(ErrorCode::InvalidUrl, field, detail));
+    let zh = "请输入以 https:// 或 http:// 开头的完整网址，不含空格、汉字和用户名";
+    let reject = |detail: &'static str| Err(Problem::field(ErrorCode::InvalidUrl, field, detail).in_chinese(zh));
     if value.len() > URL_BYTES_MAX || !value.bytes().all(|byte| byte.is_ascii_graphic()) {
         return reject("a URL has at most 1024 visible ASCII characters");
     }

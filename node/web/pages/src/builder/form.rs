@@ -4,160 +4,10 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 
 use super::Table;
+use super::field::{Field, FieldHtml};
 use crate::lang::Lang;
-use crate::layout::Layout;
-use crate::request::PageRequest;
-
-/// Maximum number of options that [`Field::or_text`] leaves in a drop-down list.
-const OPTIONS_MAX: usize = 1_000;
-
-/// The control of a field.
-enum Input {
-    /// An `<input>` with these attributes.
-    Text(&'static str),
-    /// A QR code with this content. The field's value is printed below it and submitted as a hidden field.
-    QrCode(String),
-    File,
-    Checkbox,
-    /// Value and label of each checkbox. The field's value lists the checked ones, separated by commas.
-    Checkboxes(Vec<(&'static str, &'static str)>),
-    TextArea,
-    /// Value and label of each option.
-    Select(Vec<(String, String)>),
-    /// Value, label and explanation of each radio button.
-    Radio(Vec<(&'static str, &'static str, &'static str)>),
-}
-
-/// A field with its label.
-pub struct Field {
-    name: &'static str,
-    label: &'static str,
-    value: String,
-    input: Input,
-    is_required: bool,
-    /// In a form that filters a list, the field is one of the filters.
-    is_filter: bool,
-    /// An explanation in English, shown below the control. A Chinese page collapses it.
-    help: &'static str,
-    /// The title of the group of fields that begins here; empty if none does.
-    group: &'static str,
-}
-
-impl Field {
-    fn new(name: &'static str, label: &'static str, input: Input) -> Self {
-        Self { name, label, value: String::new(), input, is_required: false, is_filter: true, help: "", group: "" }
-    }
-
-    /// A line of up to 200 characters.
-    pub fn text(name: &'static str, label: &'static str) -> Self {
-        Self::input(name, label, "maxlength=200")
-    }
-
-    /// An `<input>` with the given attributes, which are written without escaping.
-    pub fn input(name: &'static str, label: &'static str, attributes: &'static str) -> Self {
-        Self::new(name, label, Input::Text(attributes))
-    }
-
-    /// A required amount in yuan.
-    pub fn amount(name: &'static str, label: &'static str) -> Self {
-        Self::input(name, label, "class=sum inputmode=decimal autocomplete=off").required()
-    }
-
-    /// A QR code of `content`. The field's value is printed below it and submitted as a hidden field.
-    pub fn qr_code(name: &'static str, label: &'static str, content: String) -> Self {
-        Self::new(name, label, Input::QrCode(content))
-    }
-
-    /// A date input.
-    pub fn day(name: &'static str, label: &'static str) -> Self {
-        Self::input(name, label, "type=date")
-    }
-
-    /// A single checkbox.
-    pub fn checkbox(name: &'static str, label: &'static str) -> Self {
-        Self::new(name, label, Input::Checkbox)
-    }
-
-    /// A checkbox for each value and label. The field's value lists the checked ones, separated by commas.
-    pub fn checkboxes(name: &'static str, label: &'static str, options: Vec<(&'static str, &'static str)>) -> Self {
-        Self::new(name, label, Input::Checkboxes(options))
-    }
-
-    /// A text of several lines.
-    pub fn text_area(name: &'static str, label: &'static str) -> Self {
-        Self::new(name, label, Input::TextArea)
-    }
-
-    /// A file input. It must be the last field, because the others are read before the file is streamed.
-    pub fn file(label: &'static str) -> Self {
-        Self::new(crate::upload::FILE, label, Input::File).required()
-    }
-
-    /// A drop-down list of values and their labels.
-    pub fn select(
-        name: &'static str,
-        label: &'static str,
-        options: impl IntoIterator<Item = (impl ToString, impl ToString)>,
-    ) -> Self {
-        let options = options.into_iter().map(|(value, label)| (value.to_string(), label.to_string()));
-        Self::new(name, label, Input::Select(options.collect()))
-    }
-
-    /// Replaces a drop-down list that has too many options with a text input. Its `label` says what to type.
-    #[must_use]
-    pub fn or_text(self, label: &'static str) -> Self {
-        let is_too_long = matches!(&self.input, Input::Select(options) if options.len() > OPTIONS_MAX);
-        if is_too_long { Self { label, input: Input::Text("maxlength=200"), ..self } } else { self }
-    }
-
-    /// A radio button for each value, label and explanation.
-    pub fn radio(
-        name: &'static str,
-        label: &'static str,
-        options: Vec<(&'static str, &'static str, &'static str)>,
-    ) -> Self {
-        Self::new(name, label, Input::Radio(options))
-    }
-
-    /// Sets the initial value.
-    pub fn value(self, value: impl ToString) -> Self {
-        Self { value: value.to_string(), ..self }
-    }
-
-    /// Makes the browser require a value.
-    pub fn required(self) -> Self {
-        Self { is_required: true, ..self }
-    }
-
-    /// Marks a field that chooses how the page presents its data, so that it is not listed as a filter.
-    pub fn view_option(self) -> Self {
-        Self { is_filter: false, ..self }
-    }
-
-    /// Adds an explanation in English.
-    pub fn help(self, help: &'static str) -> Self {
-        Self { help, ..self }
-    }
-
-    /// Begins a new line of the form with `title`, unless that is empty.
-    pub fn starts_group(self, title: &'static str) -> Self {
-        Self { group: title, ..self }
-    }
-
-    fn has(&self, value: &str) -> bool {
-        self.value == value
-    }
-
-    fn lists(&self, value: &str) -> bool {
-        self.value.split(',').any(|listed| listed.trim() == value)
-    }
-
-    /// Returns the value as the user sees it.
-    fn shown_value(&self) -> &str {
-        let Input::Select(options) = &self.input else { return &self.value };
-        options.iter().find(|(value, _)| self.has(value)).map_or(&self.value, |(_, label)| label)
-    }
-}
+use crate::layout::{FormError, InvalidField, Layout};
+use crate::request::{PageRequest, TOKEN};
 
 /// A submit button. A non-empty `decision` is sent in the field `decision`.
 struct Button {
@@ -174,13 +24,15 @@ pub struct Form {
     is_post: bool,
     /// Rows that the form applies to, shown above its fields.
     table: Option<Table>,
-    hidden: Vec<(&'static str, String)>,
+    hidden: Vec<(String, String)>,
     fields: Vec<Field>,
     buttons: Vec<Button>,
     /// For a form that needs confirmation: the label that expands it, and the consequence.
     confirmation: Option<(&'static str, String)>,
     /// Fields are stacked, not side by side.
     is_vertical: bool,
+    /// The form of a task, whose fields have their values and errors.
+    is_task: bool,
 }
 
 impl Form {
@@ -221,8 +73,52 @@ impl Form {
 
     /// Adds a hidden field for each of `values`.
     pub fn hidden(mut self, name: &'static str, values: impl IntoIterator<Item = impl ToString>) -> Self {
-        self.hidden.extend(values.into_iter().map(|value| (name, value.to_string())));
+        self.hidden.extend(values.into_iter().map(|value| (name.to_owned(), value.to_string())));
         self
+    }
+
+    pub(crate) fn hidden_as(mut self, name: &str, value: &str) -> Self {
+        self.hidden.push((name.to_owned(), value.to_owned()));
+        self
+    }
+
+    pub(crate) fn of_task(self) -> Self {
+        Self { is_task: true, ..self.vertical() }
+    }
+
+    pub(crate) fn fields(self, fields: Vec<Field>) -> Self {
+        fields.into_iter().fold(self, Self::field)
+    }
+
+    pub(crate) fn danger(self, label: &str) -> Self {
+        self.with(label, "danger", "")
+    }
+
+    /// Returns the number of hidden fields that differ from those of `request`, or `None` if the form has another
+    /// target.
+    pub(super) fn distance_to(&self, request: &PageRequest) -> Option<usize> {
+        let sent = if self.is_post { &request.form } else { &request.query };
+        let is_target =
+            self.action.split(['?', '#']).next() == Some(&request.path) && self.is_post == request.form.has(TOKEN);
+        is_target.then(|| self.hidden.iter().filter(|(name, value)| !sent.all(name).contains(&value.as_str())).count())
+    }
+
+    /// Returns `true` if the form has a field called `name`.
+    pub(super) fn has_field(&self, name: &str) -> bool {
+        self.fields.iter().any(|field| field.name == name)
+    }
+
+    /// Shows the submitted form again, with `error` beside its field. Returns the fields that have an error.
+    pub(super) fn refuse(&mut self, request: &PageRequest, error: &FormError, keeps_input: bool) -> Vec<InvalidField> {
+        for field in self.fields.iter_mut().filter(|_| !self.is_task) {
+            if self.is_post && keeps_input {
+                field.keep_input(&request.form);
+            }
+            if field.name == error.field {
+                field.error = Some(error.text.clone());
+            }
+        }
+        self.fields.iter().flat_map(Field::invalid).collect()
     }
 
     /// Adds a field.
@@ -268,10 +164,10 @@ impl Form {
         let active = self
             .fields
             .iter()
-            .filter(|field| is_filter && field.is_filter && request.query.non_empty(field.name).is_some());
+            .filter(|field| is_filter && field.is_filter && request.query.non_empty(&field.name).is_some());
         let describe = |field: &Field| {
             let text = format!("{}{}{}", field.label, request.t("：", ": "), field.shown_value());
-            (text, request.link(path, &[("page", ""), (field.name, "")]))
+            (text, request.link(path, &[("page", ""), (&field.name, "")]))
         };
         active.map(describe).collect()
     }
@@ -281,7 +177,7 @@ impl Form {
     }
 
     fn has_file(&self) -> bool {
-        self.fields.iter().any(|field| matches!(field.input, Input::File))
+        self.fields.iter().any(Field::has_file)
     }
 
     fn is_search(&self) -> bool {
@@ -302,20 +198,12 @@ pub(super) struct FormHtml<'a> {
 impl HtmlSafe for FormHtml<'_> {}
 
 impl FormHtml<'_> {
+    fn field_html<'a>(&'a self, field: &'a Field) -> FieldHtml<'a> {
+        FieldHtml { p: self.p, field, action: &self.form.action }
+    }
+
     /// Returns true if the page's error results from submitting this form.
     fn has_error(&self) -> bool {
         self.p.error.is_some() && self.form.action.split('?').next() == Some(self.request_path)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn select_with_too_many_options_becomes_a_text_input() {
-        let field = |count: usize| Field::select("sp", "Merchant", vec![("id", "name"); count]).or_text("Merchant ID");
-        assert!(matches!(field(OPTIONS_MAX).input, Input::Select(_)));
-        assert!(matches!(field(OPTIONS_MAX + 1).input, Input::Text(_)));
     }
 }

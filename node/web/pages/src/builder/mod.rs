@@ -18,6 +18,7 @@ use crate::{navigation, notice};
 
 mod cell;
 mod chart;
+mod field;
 mod form;
 mod history;
 mod map;
@@ -26,8 +27,10 @@ mod table;
 pub use crate::labels::Tone;
 pub use cell::Cell;
 pub use chart::{COLOURS, Chart, Series, Unit};
+pub use field::Field;
+pub(crate) use field::{Control, Row};
+pub use form::Form;
 use form::FormHtml;
-pub use form::{Field, Form};
 pub use history::History;
 pub(crate) use history::HistoryItem;
 pub use map::{Flow, LinkState, ProvinceMap};
@@ -125,8 +128,16 @@ impl<'a> PageBuilder<'a> {
 
     /// Highlights the sidebar's link to `path`, for a page that belongs to that link but is not below it.
     pub fn highlight(&mut self, path: &str) {
-        for item in self.layout.sections.iter_mut().flat_map(|section| &mut section.items) {
+        for item in self.layout.sidebar.iter_mut().flat_map(|entry| &mut entry.pages) {
             item.is_current = item.path == path;
+        }
+    }
+
+    /// Highlights the sidebar's link under which the page at `url` is.
+    pub(crate) fn highlight_owner_of(&mut self, url: &str) {
+        let paths = self.layout.sidebar.iter().flat_map(|entry| &entry.pages).map(|item| item.path);
+        if let Some(path) = navigation::current(paths, url.split('?').next().unwrap_or(url)) {
+            self.highlight(path);
         }
     }
 
@@ -413,15 +424,32 @@ impl<'a> PageBuilder<'a> {
     }
 
     /// Renders the page with `status`, and with `error` above it and beside its field.
-    pub fn render_with(self, status: StatusCode, error: Option<FormError>) -> Response {
+    pub fn render_with(mut self, status: StatusCode, error: Option<FormError>) -> Response {
         if let Some(file) = self.export().filter(|_| error.is_none()) {
             return file;
         }
+        error.iter().for_each(|error| self.mark_submitted_form(error));
         let Layout { refresh, is_live, .. } = self.layout;
         let p =
             Layout { refresh: refresh && error.is_none(), is_live: is_live && error.is_none(), error, ..self.layout };
         let html = PageHtml { p, buttons: self.buttons, blocks: self.blocks, request_path: &self.request.path };
         self.request.render(status, &html)
+    }
+
+    /// Shows `error` in the form that has caused it.
+    fn mark_submitted_form(&mut self, error: &FormError) {
+        let request = self.request;
+        let forms =
+            self.blocks.iter_mut().filter_map(|block| if let Block::Form(form) = block { Some(form) } else { None });
+        let mut forms: Vec<_> = forms
+            .filter_map(|form| Some(((form.distance_to(request)?, !form.has_field(&error.field)), form)))
+            .collect();
+        forms.sort_by_key(|(rank, _)| *rank);
+        // The input of one form must not appear in another that has the same target.
+        let is_certain = forms.get(1).is_none_or(|second| second.0 != forms[0].0);
+        if let Some((_, form)) = forms.first_mut() {
+            self.layout.invalid_fields = form.refuse(request, error, is_certain);
+        }
     }
 
     /// Returns the page's list as a CSV file, if the request asks for that.
