@@ -182,7 +182,7 @@ refusals! {
         "The province has not certified the day of its disconnection. Remove it after that close.";
     /// The files of an import have an error, or differ from their manifest.
     ImportInvalid = 9100 "import_invalid" never "迁入文件有误，未导入任何数据"
-        "The files have an error, or their cut-off is in the future. Run `mpss import --check`.";
+        "The files have an error, or their cut-off is in the future. Run `mpss data import --check`.";
     /// Only one import runs at a time.
     ImportRunning = 9101 "import_running" never "另一批数据正在迁入，请先完成或取消"
         "Another import is running. Finish or cancel it first.";
@@ -462,6 +462,9 @@ refusals! {
     /// The maker and the checker are delegates of the same province.
     CheckerInMakersProvince = 11018 "checker_in_makers_province" never "跨省事项不能由发起方人员复核，请由订单所在省复核"
         "The maker's colleagues cannot approve a request in another province. Ask a checker of the order's province.";
+    /// The values that the request replaces have changed since it was made.
+    ApprovalOutdated = 11019 "approval_outdated" never "申请提交后，相关内容已被他人修改。请驳回本申请，由发起人按最新内容重新提交"
+        "The values have changed since this request was made. Reject it, so that its maker can start from the new ones.";
 
     /// No agreement with the counterparty or its class applies on that day.
     NoAgreement = 11101 "no_agreement" never "未签订对账协议"
@@ -876,10 +879,10 @@ refusals! {
 
     /// A key of a policy is unknown, or its value is invalid or contradicts another one.
     PolicyInconsistent = 14001 "policy_inconsistent" never "策略取值无效或与现行策略冲突"
-        "A value of the policy is invalid, or contradicts the active policy. `mpss policy diff` names it.";
+        "A value of the policy is invalid, or contradicts the active policy. `mpss admin policy diff` names it.";
     /// A policy file was edited from a version that is no longer active.
     PolicyOutdated = 14002 "policy_outdated" never "策略已有更新，请基于最新版本修改"
-        "The file's `version` is not the active one. Review it with `mpss policy diff`, and update its `version`.";
+        "The file's `version` is not the active one. Review it with `mpss admin policy diff`, and update its `version`.";
     /// A policy file changes no value.
     PolicyUnchanged = 14003 "policy_unchanged" never "策略内容没有变化" "The file changes no value of the policy.";
     /// Too many changes of the policy are scheduled, or `active_from` is too far ahead.
@@ -1067,7 +1070,7 @@ refusals! {
     NothingQuarantined = 14907 "nothing_quarantined" never "没有被隔离的指令或定时任务" "Nothing is quarantined.";
     /// The province is closed after a restore, and the caller's credential is from before it.
     ProvinceClosed = 14908 "province_closed" retry "数据恢复后尚未开放，仅重新邀请的人员可以操作"
-        "The province is closed after a restore. It accepts only users who were invited again since then: run `mpss user recover` on a node.";
+        "The province is closed after a restore. It accepts only users who were invited again since then: run `mpss admin user recover` on a node.";
     /// The province is open.
     ProvinceNotClosed = 14909 "province_not_closed" never "本省已处于开放状态" "The province is open already.";
 }

@@ -278,7 +278,7 @@ fn fail(state: &mut State, row: ApprovalRequest, checker: Name, refusal: Refusal
 /// Runs the stored command if approved, or applies the decision to the pending award, adjustment or settlement.
 fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, approved: bool) -> Result<Outcome, Refusal> {
     match row.pending {
-        ApprovalSubject::Command(ref command) if approved => return run_stored_command(state, row.id, command),
+        ApprovalSubject::Command(ref command) if approved => return run_stored_command(state, row, command),
         ApprovalSubject::Command(_) => {}
         ApprovalSubject::Refund(ref held) => held_refund::decide(state, held, approved),
         ApprovalSubject::Award(id) => awards::decide_award(state, id, checker, approved)?,
@@ -288,10 +288,16 @@ fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, appro
     Ok(Outcome::Done)
 }
 
-/// Runs an approved command and stores its outcome for the maker.
-fn run_stored_command(state: &mut State, id: ApprovalId, command: &[u8]) -> Result<Outcome, Refusal> {
-    let outcome = decode(command).decide(state)?;
-    store_result(state, id, &outcome);
+/// Runs an approved command and stores its outcome for the maker, unless it would overwrite a later change.
+fn run_stored_command(state: &mut State, row: &ApprovalRequest, command: &[u8]) -> Result<Outcome, Refusal> {
+    let command = decode(command);
+    if row.replaces.is_some() && command.case(state).and_then(|case| case.replaced_digest()) != row.replaces {
+        // The command's own refusal is more specific.
+        dry_run(state, row.maker, |state| command.decide(state))?;
+        return Err(Refusal::ApprovalOutdated);
+    }
+    let outcome = command.decide(state)?;
+    store_result(state, row.id, &outcome);
     Ok(outcome)
 }
 

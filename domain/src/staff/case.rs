@@ -4,6 +4,7 @@ use std::fmt::Display;
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 
 use crate::base::ids::{CorporateId, Msisdn, OrderId, ProductId, SpId};
 use crate::base::money::Money;
@@ -27,7 +28,7 @@ pub struct Case {
     pub about: Vec<String>,
     /// The affected subscriber.
     pub customer: Option<Msisdn>,
-    /// The current value; may be null.
+    /// The value in force; may be null. A request to replace it can be approved only while it stays the same.
     pub before: Value,
     /// The requested value; may be null.
     pub after: Value,
@@ -115,6 +116,11 @@ impl Case {
 
     pub(crate) fn amount(self, amount: Money) -> Self {
         self.after(json!({ "amount": amount.to_string() }))
+    }
+
+    /// Returns the digest of the value that the command replaces, or `None` if it sets no value.
+    pub(super) fn replaced_digest(&self) -> Option<[u8; 32]> {
+        (!self.after.is_null()).then(|| Sha256::digest(self.before.to_string()).into())
     }
 
     /// Marks the command as returning `amount` to the subscriber, for the given reason.

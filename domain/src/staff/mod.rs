@@ -345,6 +345,8 @@ pub struct ApprovalRequest {
     customer: Option<Msisdn>,
     /// The amount returned to the subscriber, in fen.
     returned: Money,
+    /// The digest of the values that the command was to replace when it was requested.
+    replaces: Option<[u8; 32]>,
     /// The outcome of the approved command, encoded like the command, and the log index at which it ran.
     result: Option<(Arc<[u8]>, u64)>,
 }

@@ -107,6 +107,7 @@ permissions! {
     FormerOwnerRead "former_owner.read" [Service1, Service2, Finance, Auditor, Compliance] => [] [] [AuditedRead] "查询原机主账户" "List the former owners of a number";
     BalanceClaim "former_owner.claim" [Service1, Service2] => [Finance] [] [] "余额认领" "Pay out a balance for its owner";
     OrderRead "order.read" [Service1, Service2, Finance, Auditor, Sp, Compliance] => [] [Subscriber] [AuditedRead] "查询订单" "Read an order";
+    OrderList "order.list" [Service1, Service2, Finance, Auditor, Sp, Compliance, Operator, National] => [] [] [AuditedRead] "查询和导出订单列表" "List and export orders; their buyers also need order.read";
     OrderReverse "order.reverse" [Service1, Service2] => [Service2] [] [] "冲正" "Reverse an order";
     OrderRefund "order.refund" [Service1, Service2] => [Service2] [] [] "退款" "Refund an order";
     IncidentRefund "order.refund_incident" [Service1, Service2] => [Service2] [] [] "批量退款" "Refund the orders of an incident";

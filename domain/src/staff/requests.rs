@@ -99,6 +99,7 @@ pub(super) fn open_for(state: &mut State, pending: ApprovalSubject, case: &Case,
         permission: case.permission.rule().name.to_owned(),
         customer: case.customer,
         returned: case.returned,
+        replaces: case.replaced_digest(),
         result: None,
     };
     state.entry.digest.feed(&row);

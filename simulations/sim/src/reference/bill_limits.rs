@@ -31,7 +31,7 @@ pub(super) struct BillPayment {
 /// The bill policy, and each subscriber's last password-authorised payment per customer.
 #[derive(Debug, Clone, Default)]
 pub(super) struct BillRules {
-    policy: BillPolicy,
+    pub(super) policy: BillPolicy,
     known: BTreeMap<Msisdn, BTreeMap<BillCustomer, (LogTime, u32)>>,
 }
 

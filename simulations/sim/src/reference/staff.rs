@@ -18,6 +18,8 @@ pub(super) struct ApprovalRequest {
     command: Command,
     expires_at: LogTime,
     is_decided: bool,
+    /// What the command was to replace when it was requested.
+    replaces: String,
 }
 
 /// Returns `true` for commands that change only users, tokens and the audit log. None of them issues an id.
@@ -72,8 +74,21 @@ impl Reference {
         self.clone().decide(command)?;
         let id: ApprovalId = self.ids.next(self.now, self.province);
         let expires_at = LogTime(self.now.0 + APPROVAL_TTL_MS);
-        self.approvals.insert(id, ApprovalRequest { maker, command: command.clone(), expires_at, is_decided: false });
+        let replaces = self.replaced_by(command);
+        let request = ApprovalRequest { maker, command: command.clone(), expires_at, is_decided: false, replaces };
+        self.approvals.insert(id, request);
         Ok(Outcome::ApprovalPending(id))
+    }
+
+    /// Identifies the values that `command` would replace.
+    fn replaced_by(&self, command: &Command) -> String {
+        match command {
+            Command::SetPolicy(_) => format!("{:?}", self.policy),
+            Command::SetBillPolicy(_) => format!("{:?}", self.bills.policy),
+            Command::InstallNumberPlan(_) => self.numbers.epoch.to_string(),
+            Command::SetDraw(request) => format!("{:?}", self.closing.get(&(request.product, request.draw.id))),
+            _ => String::new(),
+        }
     }
 
     /// Numbers users from 1001, in the order in which they are added.
@@ -106,7 +121,12 @@ impl Reference {
         }
         if decision.approved {
             self.actor = Some(request.maker);
-            if let Err(refusal) = self.decide(&request.command) {
+            let result = if self.replaced_by(&request.command) == request.replaces {
+                self.decide(&request.command)
+            } else {
+                self.clone().decide(&request.command).and(Err(Refusal::ApprovalOutdated))
+            };
+            if let Err(refusal) = result {
                 let is_decided = !refusal.is_transient();
                 self.approvals.insert(decision.approval, ApprovalRequest { is_decided, ..request });
                 return Err(refusal);
