@@ -17,6 +17,8 @@ from support.checks import TIMEOUT, CheckFailed, expect, until
 from support.nation import PASSWORD, Nation
 
 HERE, AWAY = "44", "51"
+# The part of a phone's screen that its browser leaves to the page.
+PHONE = (390, 700)
 SCREENS = [(240, 320, "zh"), (390, 844, "zh"), (1440, 900, "en")]
 
 
@@ -43,8 +45,8 @@ class Site:
         self.roaming = self.product("羊城一日游", "ticketing", "roaming")
         self.bills = self.product("水费", "bill_payment", "local", "500.00")
 
-    def product(self, title, application, scope, price="2.00"):
-        body = {"sp_id": self.sp, "title": title, "application": application, "scope": scope, "price": price}
+    def product(self, title, application, scope, price="2.00", **more):
+        body = {"sp_id": self.sp, "title": title, "application": application, "scope": scope, "price": price} | more
         product = self.nation.request_ok("POST", "/v1/products", body)["product_id"]
         self.nation.request_ok("POST", f"/v1/products/{product}/review", {"decision": "approve"})
         self.nation.request_ok("POST", f"/v1/products/{product}/publish", {})
@@ -154,12 +156,10 @@ def test_subscriber_buys_freezes_and_unfreezes(site, width, height, language):
         browser.open(f"{site.portal}/accounts")
         browser.one(f"form[action='/accounts/{account}/unfreeze']")
         browser.screenshot("frozen")
-        site.buy(browser, site.lottery)
-        browser.expect_refusal("account_frozen")
+        browser.open(f"{site.portal}/products/{site.lottery}")
+        expect("the ways to pay from a frozen account", browser.find(".pay, [name=account_kind]:enabled"), [])
         browser.screenshot("refused")
-        balance = site.nation.request_ok("GET", f"/v1/accounts/{account}")["balance"]
-        expect("the balance after the refusal", balance, "98.00")
-        browser.open(f"{site.portal}/accounts")
+        browser.open(browser.attribute("#obstacle", "href"))
         unfreeze = f"form[action='/accounts/{account}/unfreeze']"
         browser.expand(unfreeze)
         browser.fill(unfreeze, payment_password=PASSWORD)
@@ -202,7 +202,8 @@ def test_new_subscriber_receives_money_pays_a_bill_and_shows_a_code(site, width,
         browser.press("form[method=post][action='/transfer'] button")
         until("the transfer is completed", TIMEOUT, lambda: browser.attribute(".status", "data-status") == "completed")
         browser.screenshot("transferred")
-        browser.press("form[action='/sign-out'] button")
+        browser.open(f"{site.portal}/me")
+        browser.press("#sign-out button")
         site.sign_in(browser, msisdn)
         browser.open(f"{site.portal}/")
         browser.wait_for_text("¥60.00")
@@ -285,7 +286,7 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         suspend = f"form[action='/operations/suspend_sp']:has([value='{sp}'])"
         reviewer.press(f"details:has([value='{sp}']) > summary")
         reviewer.press(f"{suspend} button")
-        buyer.open(f"{site.portal}/")
+        buyer.open(f"{site.portal}/shop")
         if title in buyer.text():
             raise CheckFailed("the products of a suspended SP are still shown")
         reviewer.open(f"{site.staff}/merchants")
@@ -308,6 +309,9 @@ def test_roaming_subscriber_buys_with_number_and_password(site):
         browser.open(f"{site.portal}/?number={msisdn}")
         browser.wait_for_text("羊城一日游")
         browser.screenshot("visitor")
+        home_wallets = [f"{url}/sign-in" for url in site.nation.urls["portals"][AWAY]]
+        browser.reload_until_text("前往归属省钱包")
+        expect("the link leads to the home province", browser.attribute("#home-province a", "href") in home_wallets, True)
         browser.follow("羊城一日游")
         form = f"form[action='/products/{site.roaming}/buy']"
         browser.fill(form, payment_password=PASSWORD)
@@ -318,6 +322,107 @@ def test_roaming_subscriber_buys_with_number_and_password(site):
             lambda: site.nation.request_ok("GET", f"/v1/accounts/{account}", province=AWAY)["balance"] == "98.00",
         )
         browser.screenshot("visitor-bought")
+
+
+def test_roaming_subscriber_buys_in_the_home_wallet_and_sees_debit_order_and_ticket(site):
+    msisdn = site.nation.numbers_of(AWAY, 2)[1]
+    opened = {"msisdn": msisdn, "kind": "virtual", "payment_password": PASSWORD}
+    account = site.nation.request_ok("POST", "/v1/accounts", opened, AWAY)["account_id"]
+    site.nation.request_ok("POST", f"/v1/accounts/{account}/top-ups", {"method": "cash", "amount": "100.00"}, AWAY)
+    location = f"{site.nation.urls['simulators']['ismp']}/simulator/ismp/lines/{msisdn}/location"
+    move = urllib.request.Request(location, json.dumps({"province": HERE}).encode(), {"content-type": "application/json"}, method="PUT")
+    urllib.request.urlopen(move, timeout=TIMEOUT).close()
+    wallet = site.nation.urls["portals"][AWAY][0]
+    with contextlib.ExitStack() as stack:
+        browser = site.browser(stack, *PHONE, "zh")
+        browser.open(f"{wallet}/sign-in")
+        browser.submit("form[action='/sign-in']", msisdn=msisdn, payment_password=PASSWORD)
+        browser.reload_until_text("漫游地 · 广东")
+        browser.screenshot("roaming-home")
+        expect("the bottom of the tabs", box(browser, ".tab-bar")["bottom"], PHONE[1])
+        browser.follow("商城")
+        browser.submit("form.search", q="羊城 珠江")
+        browser.reload_until_text("羊城一日游")
+        browser.follow("羊城一日游")
+        expect("the choice of an SMS code", browser.find("[name=how]"), [])
+        browser.submit("form.card", payment_password=PASSWORD)
+        browser.reload_until_text("电子票")
+        expect("the ticket as a scanner reads it", browser.scanned(), [browser.one(".code b").text])
+        browser.follow("首页")
+        browser.wait_for_text("¥98.00")
+        expect("the debit is the latest transaction", "-¥2.00" in browser.one("#recent li").text, True)
+        browser.follow("订单")
+        browser.reload_until_text("羊城一日游")
+        expect("the requested origins", browser.origins, {wallet})
+
+
+def box(browser, selector):
+    return browser.driver.execute_script("return arguments[0].getBoundingClientRect().toJSON()", browser.one(selector))
+
+
+def test_checkout_of_every_kind_of_product_fits_one_screen(site):
+    msisdn, title = next(site.numbers), "岭南非遗手工限量纪念礼盒" * 8
+    site.subscriber(msisdn, "zh")
+    site.nation.request_ok("POST", "/v1/accounts", {"msisdn": msisdn, "kind": "communication", "payment_password": PASSWORD})
+    products = [site.product(title, kind, "local") for kind in ("ticketing", "card_sale", "shopping")]
+    products += [site.lottery, site.product(title, "pay_per_use", "local", open_amount=True), site.bills]
+    with contextlib.ExitStack() as stack:
+        browser = site.browser(stack, *PHONE, "zh")
+
+        def check_screen():
+            url = browser.driver.current_url
+            expect(f"{url} has not scrolled", browser.driver.execute_script("return scrollY"), 0)
+            for part in (".total", "[name=payment_password]", ".pay"):
+                found = box(browser, part)
+                expect(f"{part} of {url} is on the screen: {found}", 0 <= found["top"] < found["bottom"] <= PHONE[1], True)
+
+        for is_guest in (True, False):
+            if not is_guest:
+                site.sign_in(browser, msisdn)
+            for product in products:
+                url = f"{site.portal}/products/{product}?number={msisdn}&bill=E-1"
+                browser.open(url)
+                browser.screenshot("checkout")
+                check_screen()
+                height = browser.driver.execute_script("return document.documentElement.scrollHeight")
+                expect(f"the height of {url}", height, PHONE[1])
+                chosen = browser.attribute("[name=account_kind]:checked", "value")
+                expect(f"the account that {url} preselects", chosen, "" if is_guest else "virtual")
+            # The longest form, with an error.
+            browser.open(f"{site.portal}/products/{products[2]}?number={msisdn}")
+            browser.fill("form.card", recipient_name="王芳", recipient_phone="02088886666", recipient_address="五山路381号", payment_password="12")
+            browser.press(".pay")
+            browser.screenshot("checkout-error")
+            check_screen()
+            expect("the error", browser.one("#payment_password-wrong").text, "请输入6位数字的支付密码。")
+            kept = [browser.attribute(f"[name={name}]", "value") for name in ("recipient_address", "payment_password")]
+            expect("the input after the error", kept, ["五山路381号", ""])
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("scheme", ["light", "dark"])
+def test_wallet_pages_are_accessible_and_fit_the_smallest_screen(site, scheme):
+    msisdn = next(site.numbers)
+    account = site.subscriber(msisdn, "zh")
+    parcel = site.product("礼盒", "shopping", "local")
+    browser = Browser(site.directory, *PHONE, "zh", site.screenshots, has_scripts=True)
+    with contextlib.closing(browser):
+        browser.driver.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": [{"name": "prefers-color-scheme", "value": scheme}]})
+
+        def check(paths):
+            for path in paths.split():
+                browser.resize(240, 320)
+                browser.open(site.portal + path)
+                browser.resize(*PHONE)
+                expect(f"the violations on {path}", browser.violations(["wcag22aa", "best-practice"], impacts=None), [])
+
+        check(f"/ /shop?number={msisdn} /products/{parcel}?number={msisdn} /sign-in /open /forgot-password /reset-password /about /help")
+        site.sign_in(browser, msisdn)
+        site.buy(browser, site.lottery)
+        order = browser.driver.current_url.split("/orders/")[-1]
+        site.wait_for_status(browser, order, "delivered")
+        check(f"/ /shop /me /products/{parcel} /products/{site.bills} /orders /orders/{order} /orders/{order}/disputes /accounts /accounts/{account}")
+        check("/top-up /transfer /pay-code?with=password /bind /identity /password /monthly-bill /sms /support /support/new /agreement")
 
 
 def test_maker_writes_off_a_difference_and_checker_approves(site):

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use crate::base::encoding;
-use crate::base::ids::{IssuedId, ProvinceId};
+use crate::base::ids::{IssuedId, ProductId, ProvinceId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
@@ -175,7 +175,17 @@ impl State {
 
     /// Returns the copies of national products that are on sale, by id, each with its SP.
     pub fn national_products(&self) -> impl Iterator<Item = (&NationalProduct, &NationalSp)> {
-        self.nation.products.iter().filter_map(|(_, product)| {
+        self.national_products_from(None)
+    }
+
+    /// Like [`Self::national_products`], from the id `first` on.
+    pub fn national_products_from(
+        &self,
+        first: Option<ProductId>,
+    ) -> impl Iterator<Item = (&NationalProduct, &NationalSp)> {
+        let table = &self.nation.products;
+        let first = first.or_else(|| table.first().map(|(id, _)| *id));
+        first.into_iter().flat_map(|first| table.iter_from(first)).filter_map(|(_, product)| {
             Some((product, self.nation.sps.get(&product.terms.sp).filter(|sp| !sp.suspended)?))
         })
     }

@@ -380,6 +380,13 @@ impl State {
         self.products.by_id.iter().map(|(_, product)| product)
     }
 
+    /// Like [`Self::products`], from the id `first` on.
+    pub fn products_from(&self, first: Option<ProductId>) -> impl Iterator<Item = &Product> {
+        let table = &self.products.by_id;
+        let first = first.or_else(|| table.first().map(|(id, _)| *id));
+        first.into_iter().flat_map(|first| table.iter_from(first)).map(|(_, product)| product)
+    }
+
     /// Returns the products on sale, each with its visibility to a subscriber of `home` who is in `location`. Products
     /// of suspended SPs are not on sale.
     pub fn catalogue(

@@ -17,21 +17,21 @@ use mpss_http::guard::{Guard, GuardConfig};
 use mpss_http::in_flight::InFlight;
 use mpss_http::route_metrics::RouteMetrics;
 use mpss_http::trace::RequestSampler;
-use mpss_pages::assets::{CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE};
+use mpss_pages::assets::{CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE, WALLET_STYLE};
 use mpss_pages::headers::with_headers;
 use mpss_pages::knowledge_base::KnowledgeBase;
 use mpss_pages::page::Page;
-use mpss_pages::portal::{Portal, PortalParts, Site, SiteMap};
+use mpss_pages::portal::{Portal, PortalParts, SignInForm, Site, SiteMap};
 use mpss_pages::session::SessionKeys;
 use mpss_pages::{help, request, upload};
 use tower::ServiceExt;
 
-use crate::subscriber;
+use crate::{operator, subscriber};
 
 /// Returns all pages of a site.
 pub fn pages(map: &SiteMap, site: Site) -> Vec<Page> {
     let (mut pages, assets) = match site {
-        Site::Subscribers => (subscriber::pages(), vec![&STYLE, &MANIFEST, &ICONS[0], &ICONS[1]]),
+        Site::Subscribers => (subscriber::pages(), vec![&STYLE, &WALLET_STYLE, &MANIFEST, &ICONS[0], &ICONS[1]]),
         Site::Staff => {
             let pages = map.capabilities.iter().flat_map(|capability| (capability.pages)());
             (pages.collect(), vec![&STYLE, &CONSOLE_STYLE, &CONSOLE_SCRIPT])
@@ -107,7 +107,11 @@ fn router_of(
         timeout_header: None,
         upload_timeouts: upload_routes.iter().map(|route| (*route, upload::TIMEOUT)).collect(),
     }));
-    let parts = PortalParts::new(context, api, session_keys, site, help, map, upload_routes);
+    let sign_in: SignInForm = match site {
+        Site::Subscribers => subscriber::sign_in::form,
+        Site::Staff => operator::sign_in::form,
+    };
+    let parts = PortalParts::new(context, api, session_keys, (site, sign_in), help, map, upload_routes);
     let routed = all.into_iter().fold(Router::new(), |router, page| router.route(page.path, page.router));
     let router = routed
         .fallback(not_found)

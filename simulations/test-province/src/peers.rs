@@ -302,6 +302,10 @@ impl PeerTransport for FakeHome {
             if call.path == "/peer/v1/encryption-key" {
                 return self.key(province);
             }
+            if call.path == mpss_core::nation::PORTAL_PATH {
+                let body = format!("\"https://pay.{province}.test\"").into();
+                return Ok(PeerReply { status: 200, headers: Vec::new(), body });
+            }
             if call.path == "/peer/v1/replays" {
                 return self.count_replay(province, &call);
             }

@@ -96,12 +96,12 @@ class Browser:
             with open(path, "wb") as file:
                 file.write(self.image())
 
-    def violations(self):
-        """Returns the serious and critical violations of WCAG 2.1 AA that axe-core finds on the page."""
+    def violations(self, more_tags=(), impacts=("serious", "critical")):
+        """Returns the violations of WCAG 2.1 AA, and of the rules with `more_tags`, that axe-core finds. `impacts` may be `None` for all."""
         self.driver.execute_script(Path(os.environ["NODE_PATH"], "axe-core", "axe.min.js").read_text())
-        tags = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa"]
+        tags = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", *more_tags]
         found = self.driver.execute_script("return axe.run(arguments[0])", {"runOnly": tags, "resultTypes": ["violations"], "preload": False})
-        return [(rule["id"], rule["nodes"][0]["html"]) for rule in found["violations"] if rule["impact"] in ("serious", "critical")]
+        return [(rule["id"], rule["nodes"][0]["html"]) for rule in found["violations"] if not impacts or rule["impact"] in impacts]
 
     def scanned(self):
         """Returns the content of the barcodes and QR codes on the page."""
@@ -174,6 +174,8 @@ class Browser:
         """
         pressed = self.one(selector)
         sends = pressed.tag_name == "button"
+        # WebDriver does not scroll to an element that is on the screen but behind the wallet's tabs.
+        self.driver.execute_script("arguments[0].scrollIntoView({block: 'nearest'})", pressed)
         pressed.click()
         if sends:
             until(f"the page after a click on {selector}", TIMEOUT, lambda: self.is_stale(pressed))
@@ -195,6 +197,7 @@ class Browser:
         links = self.driver.find_elements(By.PARTIAL_LINK_TEXT, text)
         if not links:
             raise CheckFailed(f"{self.driver.current_url} has no link {text}:\n{self.text()[:1500]}")
+        self.driver.execute_script("arguments[0].scrollIntoView({block: 'nearest'})", links[0])
         links[0].click()
         until(f"the page behind the link {text}", TIMEOUT, lambda: self.is_stale(links[0]))
         self.check_page()

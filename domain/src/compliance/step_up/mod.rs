@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::Msisdn;
 use crate::base::money::Money;
 use crate::base::packed_table::PackedTable;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 use crate::base::time::LogTime;
 
@@ -61,22 +61,23 @@ impl StepUpPolicy {
     pub fn problems(&self) -> Vec<PolicyProblem> {
         let is_ordered = |sms: Money, counter: Option<Money>| counter.is_none_or(|counter| counter >= sms);
         PolicyProblem::failed([
-            (is_ordered(self.sms_above, self.counter_above), "counter_above", "must not be below sms_above"),
+            (is_ordered(self.sms_above, self.counter_above), "counter_above", Relation::NotBelow("sms_above")),
             (
                 is_ordered(self.sms_above_daily, self.counter_above_daily),
                 "counter_above_daily",
-                "must not be below sms_above_daily",
+                Relation::NotBelow("sms_above_daily"),
             ),
             (
                 self.velocity.refuse_above >= self.velocity.sms_above,
                 "velocity.refuse_above",
-                "must not be below sms_above",
+                Relation::NotBelow("sms_above"),
             ),
         ])
     }
 
     /// Returns `true` if a payment of `amount` that takes the day's total to `total` needs both factors.
-    pub(crate) fn needs_two_factors(&self, amount: Money, total: Money) -> bool {
+    #[must_use]
+    pub fn needs_two_factors(&self, amount: Money, total: Money) -> bool {
         self.enabled && (amount > self.sms_above || total > self.sms_above_daily)
     }
 }

@@ -18,7 +18,7 @@
 //! | `POST /peer/v1/offers`, `…/orders` | quote and buy a product by its code, for the caller's subscriber | offer, done, refused |
 //! | `GET /peer/v1/encryption-key` | get the public key for passwords | encryption_key |
 //! | `GET /peer/v1/clearing/{day}`, `…/buckets/{n}` | compare clearing entries | digests, entries |
-//! | `POST /peer/v1/postings` | list the postings against the caller, for `mpss clearing` | a page |
+//! | `POST /peer/v1/postings` | list the postings against the caller, for `mpss finance clearing` | a page |
 //! | `GET /peer/v1/position-reports/{day}` | report unposted sums to the national platform | sums |
 //! | `GET /peer/v1/positions/{day}` | get net positions from the national platform | positions, `null` |
 //! | `POST /peer/v1/certificates` | have the national platform countersign | a signature |
@@ -26,6 +26,7 @@
 //! | `POST /peer/v1/publications` | send the national platform's publications to a province | its report |
 //! | `POST /peer/v1/occupied-blocks` | check a number plan before its approval | the blocks with subscribers |
 //! | `POST /peer/v1/custody-account` | confirm a published account with its owner | the account |
+//! | `POST /peer/v1/portal` | link to a visitor's own subscriber portal | its URL, `null` |
 //! | `POST /peer/v1/nation` | get the condition of all groups from the national platform | the groups |
 //!
 //! Under mutual TLS, `serving` and the issuer of every id must be the province of the client certificate; otherwise the
@@ -55,7 +56,7 @@ use mpss_core::caller::{AuthMethod, Caller, CallerIdentity};
 use mpss_core::context::Context;
 use mpss_core::disputes::{CHARGEBACKS_PATH, DISPUTES_PATH};
 use mpss_core::home::{Home, IncomingPrize};
-use mpss_core::nation::{BLOCKS_PATH, CUSTODY_PATH, STATUS_PATH, UPDATE_PATH};
+use mpss_core::nation::{BLOCKS_PATH, CUSTODY_PATH, PORTAL_PATH, STATUS_PATH, UPDATE_PATH};
 use mpss_core::request_error::RequestError;
 use mpss_core::self_service::messages::{OFFERS_PATH, ORDERS_PATH, SMS_PATH};
 use mpss_core::staff::checkpoints;
@@ -171,6 +172,7 @@ pub fn router(context: Context, home: Home, api: Router) -> (Router, InFlight) {
         (UPDATE_PATH, Method::POST),
         (BLOCKS_PATH, Method::POST),
         (CUSTODY_PATH, Method::POST),
+        (PORTAL_PATH, Method::POST),
         (STATUS_PATH, Method::POST),
     ];
     let in_flight = InFlight::new(settings.requests_in_flight_max);
@@ -233,6 +235,7 @@ pub fn router(context: Context, home: Home, api: Router) -> (Router, InFlight) {
         .route(directory::PATH, post(directory::announce))
         .route(directory::PROBE_PATH, post(directory::probe))
         .route(UPDATE_PATH, post(nation::update))
+        .route(PORTAL_PATH, post(nation::portal))
         .route(STATUS_PATH, post(nation::status))
         .fallback(|| async { Problem::new(ErrorCode::UnknownRoute) })
         .method_not_allowed_fallback(|| async { Problem::new(ErrorCode::MethodNotAllowed) })

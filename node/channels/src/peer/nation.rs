@@ -37,6 +37,10 @@ pub(super) async fn custody_account(State(peer): State<PeerState>, _: Message) -
     Ok(Json(found.map_err(RequestError::from)?).into_response())
 }
 
+pub(super) async fn portal(State(peer): State<PeerState>, _: Message) -> HandlerResult {
+    Ok(Json(nation::portal_url(&peer.context.settings)).into_response())
+}
+
 pub(super) async fn status(State(peer): State<PeerState>, _: Message) -> HandlerResult {
     if !peer.context.province.is_national() {
         return Err(ErrorCode::UnknownRoute.into());

@@ -26,6 +26,8 @@ pub const UPDATE_PATH: &str = "/peer/v1/publications";
 pub const BLOCKS_PATH: &str = "/peer/v1/occupied-blocks";
 /// Path at which a group states its custody account.
 pub const CUSTODY_PATH: &str = "/peer/v1/custody-account";
+/// Path at which a province states the URL of its subscriber portal.
+pub const PORTAL_PATH: &str = "/peer/v1/portal";
 /// Path at which the platform states the condition of all groups.
 pub const STATUS_PATH: &str = "/peer/v1/nation";
 
@@ -65,6 +67,16 @@ pub async fn status(context: &Context) -> Result<NationStatus, RequestError> {
     let found = query(context, ProvinceId::NATIONAL, STATUS_PATH, &()).await;
     found
         .ok_or_else(|| RequestError::Unavailable("the national platform does not respond, or has no quorum".to_owned()))
+}
+
+/// Returns the URL of this province's subscriber portal without a trailing slash, or `None` if it is unknown.
+#[must_use]
+pub fn portal_url(settings: &mpss_config::Settings) -> Option<String> {
+    match settings.portal.public_url.trim_end_matches('/') {
+        "" if settings.auth.is_development() => settings.portal.address().map(|address| format!("http://{address}")),
+        "" => None,
+        url => Some(url.to_owned()),
+    }
 }
 
 /// Sends a request that changes nothing to another group. Returns `None` without a valid response.

@@ -6,48 +6,16 @@ use mpss_client::compliance::automatic_limits::{self, AutomaticLimitResponse};
 use mpss_client::{AccountResponse, ChangeAccountRequest, SubscriberResponse, WithdrawRequest, endpoints};
 use mpss_corporate::pages::staff::coverage;
 use mpss_domain::Msisdn;
-use mpss_pages::layout::{Layout, yuan};
+use mpss_pages::form::Fields;
+use mpss_pages::layout::{FormError, Layout, yuan};
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_values::{AccountKind, AccountStatus, Yuan};
+use mpss_values::AccountKind;
 
 /// The kinds of account, in the order in which pages list them.
 pub(super) const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
 
-/// An account that a checkout offers.
-pub(super) struct AccountOption {
-    /// `None` stands for the default account, which a guest is not told.
-    pub(super) kind: Option<AccountKind>,
-    pub(super) balance: Option<Yuan>,
-    /// The status of an account that cannot pay.
-    pub(super) stopped: Option<AccountStatus>,
-    pub(super) is_chosen: bool,
-}
-
-impl AccountOption {
-    /// Returns the options of a guest, who has submitted the kind `chosen`.
-    pub(super) fn of_guest(chosen: &str) -> Vec<Self> {
-        let kinds = std::iter::once(None).chain(KINDS.map(Some));
-        kinds.map(|kind| Self { kind, balance: None, stopped: None, is_chosen: kind == chosen.parse().ok() }).collect()
-    }
-
-    /// Returns the open accounts of `subscriber`, who has submitted the kind `chosen`.
-    pub(super) fn of_subscriber(subscriber: &SubscriberResponse, chosen: &str) -> Vec<Self> {
-        let chosen = chosen.parse().unwrap_or(subscriber.default_kind);
-        let open = subscriber.accounts.iter().filter(|account| account.status != AccountStatus::Closed);
-        let option = |account: &AccountResponse| Self {
-            kind: Some(account.kind),
-            balance: account.balance,
-            stopped: Some(account.status).filter(|status| *status != AccountStatus::Active),
-            is_chosen: account.kind == chosen,
-        };
-        open.map(option).collect()
-    }
-
-    /// Returns the value of the form's field.
-    pub(super) fn value(&self) -> &str {
-        self.kind.as_ref().map_or("", AccountKind::name)
-    }
-}
+/// The fields whose input a form keeps after an error.
+const KEPT: [&str; 4] = ["amount", "per_payment_limit", "daily_limit", "unfreeze_on"];
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/accounts.html")]
@@ -58,9 +26,9 @@ struct Accounts {
     /// The account whose form was submitted. That form is shown expanded, with its error.
     about: String,
     form: &'static str,
-    /// The amount of the submitted withdrawal.
-    amount: String,
-    /// Whether the code for that withdrawal has been sent.
+    /// The submitted values of [`KEPT`].
+    input: Fields,
+    /// Whether the code for a withdrawal has been sent.
     is_code_sent: bool,
     /// Whether wallets can move to the UPP.
     has_upp: bool,
@@ -68,6 +36,22 @@ struct Accounts {
     coverage: Option<String>,
     /// The automatic limit, if the subscriber has a grade.
     automatic: Option<AutomaticLimitResponse>,
+}
+
+impl Accounts {
+    /// Returns `true` if the form `name` of `account` was submitted.
+    fn is_submitted(&self, account: &AccountResponse, name: &str) -> bool {
+        self.about == account.account_id.as_str() && self.form == name
+    }
+
+    /// Returns the submitted value of a limit, or else the one in force.
+    fn limit(&self, account: &AccountResponse, name: &str) -> String {
+        if self.is_submitted(account, "limits") {
+            return self.input.get(name).to_owned();
+        }
+        let per_payment = account.own_per_payment_limit.unwrap_or(account.per_payment_limit);
+        if name == "daily_limit" { account.chosen_daily_limit() } else { per_payment }.to_string()
+    }
 }
 
 /// A change of an account that needs the payment password.
@@ -119,7 +103,7 @@ async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProb
         request.or_error_page(subscriber_of(request, msisdn).await)?;
     let failure = problem.map(|(problem, _)| problem).filter(|problem| problem.code != "sms_code_needed");
     let is_code_sent = problem.is_some() && (failure.is_none() || request.form.non_empty("sms_code").is_some());
-    let amount = request.form.get("amount").to_owned();
+    let input = KEPT.into_iter().map(|name| (name.to_owned(), request.form.get(name).to_owned())).collect();
     let (mut p, status) = request.layout_with_error(request.t("账户", "Accounts"), "/accounts", failure);
     if let Some(error) = p.error.as_mut().filter(|error| error.code == "closing_refund_too_large") {
         let limit = request.policies(|policies| policies.accounts().closing_refund_max);
@@ -127,6 +111,10 @@ async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProb
         let (chinese, english) =
             (format!("销户退款限额为30天内{limit}。"), format!(". The limit is {limit} in 30 days."));
         error.text = format!("{}{}", error.text.trim_end_matches('.'), request.t(chinese.as_str(), english.as_str()));
+    }
+    if let Some(error) = p.error.as_mut().filter(|error| error.field == "until") {
+        let text = request.t("请选择今天之后的日期。", "Choose a day after today.");
+        *error = FormError::new("unfreeze_on", text, &error.code);
     }
     let form = problem.map_or("", |(_, change)| change.form());
     let has_upp = request.portal.has_upp();
@@ -138,7 +126,7 @@ async fn render(request: &PageRequest, msisdn: Msisdn, problem: Option<(&ApiProb
     }
     Ok(request.render(
         status,
-        &Accounts { p, accounts, default_kind, about, form, amount, is_code_sent, has_upp, coverage, automatic },
+        &Accounts { p, accounts, default_kind, about, form, input, is_code_sent, has_upp, coverage, automatic },
     ))
 }
 

@@ -8,7 +8,7 @@ use mpss_http::{ErrorCode, Problem};
 use mpss_pages::request::PageRequest;
 use mpss_pages::session::Identity;
 
-use super::product::{CheckoutInput, render};
+use super::product::render;
 
 pub(super) async fn place(mut request: PageRequest) -> Response {
     // A signed-in subscriber's number overrides the form.
@@ -22,7 +22,7 @@ pub(super) async fn place(mut request: PageRequest) -> Response {
             }
             request.redirect(&format!("/orders/{order}"))
         }
-        Err(problem) => render(&request, &number, CheckoutInput::of(&request), Some(&problem)).await,
+        Err(problem) => render(&request, &number, Some(&problem)).await,
     }
 }
 

@@ -13,20 +13,23 @@ mod confirm;
 mod disputes;
 mod home;
 mod identity;
+mod me;
 mod monthly_bill;
 mod open;
 mod order;
 mod orders;
 mod password;
 mod pay_code;
+mod payment_methods;
 mod printed_sign;
 mod product;
 mod receipt;
 mod recovery;
 mod result;
+mod shop;
 pub(crate) mod sign_in;
 mod sms;
-mod statement;
+pub(crate) mod statement;
 mod support;
 mod top_up;
 mod transfer;
@@ -34,6 +37,8 @@ mod transfer;
 pub(crate) fn pages() -> Vec<Page> {
     vec![
         Page::at("/").get(home::show),
+        Page::at("/shop").get(shop::show),
+        Page::at("/me").get(me::show),
         Page::at("/sign-in").get(sign_in::show).post(sign_in::submit),
         Page::at("/sign-out").post(sign_in::sign_out),
         Page::at("/open").get(open::show).post(open::open),

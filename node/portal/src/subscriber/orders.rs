@@ -2,6 +2,7 @@
 //! include orders in other provinces and avoid a scan of all orders.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use askama::Template;
 use axum::http::StatusCode;
@@ -9,7 +10,8 @@ use futures::future::join_all;
 use mpss_api::ApiProblem;
 use mpss_client::support::subscriber_view::{RejectedPurchase, rejections};
 use mpss_client::{OrderResponse, StatementEntry, endpoints};
-use mpss_domain::Msisdn;
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::{Msisdn, OrderId};
 use mpss_http::percent::encoded;
 use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult};
@@ -26,7 +28,8 @@ const LINES: &str = "100";
 #[template(path = "portal/subscriber/orders.html")]
 struct Orders {
     p: Layout,
-    orders: Vec<OrderResponse>,
+    /// The debit of each purchase, and its order unless the seller's province does not respond.
+    orders: Vec<(StatementEntry, Option<Arc<OrderResponse>>)>,
     /// The purchases that ended unpaid, newest first. Most have no order.
     rejected: Vec<RejectedPurchase>,
     /// URL of the next older page.
@@ -35,12 +38,17 @@ struct Orders {
     incomplete: bool,
 }
 
-/// Fetches orders by id, omitting those whose province is unreachable.
-pub(super) async fn orders_by_id(request: &PageRequest, ids: BTreeSet<&str>) -> BTreeMap<String, OrderResponse> {
-    let api = request.api();
-    let requests = ids.into_iter().map(|id| {
-        let api = api.clone();
-        async move { api.call(endpoints::order(id)).await.ok() }
+/// Fetches orders by id, omitting those whose province does not respond in time.
+pub(super) async fn orders_by_id(request: &PageRequest, ids: BTreeSet<&str>) -> BTreeMap<String, Arc<OrderResponse>> {
+    let requests = ids.into_iter().map(|text| async move {
+        let api = request.api();
+        let call = endpoints::order(text);
+        let read = Box::pin(async move { api.call(call).await.ok().map(Arc::new) });
+        let id: OrderId = text.parse().ok()?;
+        match request.subscriber().filter(|_| id.province() != Some(request.portal.province())) {
+            Some(msisdn) => request.portal.remote_orders.get((msisdn, id), read).await,
+            None => read.await,
+        }
     });
     let found = join_all(requests).await.into_iter().flatten();
     found.map(|order| (order.order_id.to_string(), order)).collect()
@@ -50,9 +58,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let msisdn = request.require_subscriber()?;
     let before = request.query.non_empty("before");
     let (purchases, earlier, incomplete) = request.or_error_page(purchases(&request, msisdn, before).await)?;
-    let ids: Vec<&str> = purchases.iter().filter_map(StatementEntry::order).collect();
-    let mut found = orders_by_id(&request, ids.iter().copied().collect()).await;
-    let orders = ids.iter().filter_map(|id| found.remove(*id)).collect();
+    let found = orders_by_id(&request, purchases.iter().filter_map(StatementEntry::order).collect()).await;
+    let mut listed = BTreeSet::new();
+    let with_order = |entry: StatementEntry| {
+        let id = entry.order().filter(|id| listed.insert((*id).to_owned()))?;
+        let order = found.get(id).cloned();
+        Some((entry, order))
+    };
+    let orders = purchases.into_iter().filter_map(with_order).collect();
     let earlier = earlier.map(|at| format!("/orders?before={}", encoded(&at.to_string())));
     let unpaid = request.api().call(rejections(&msisdn.to_string())).await.ok().filter(|_| before.is_none());
     let mut rejected = unpaid.map(|found| found.rejections).unwrap_or_default();

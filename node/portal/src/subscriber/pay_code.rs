@@ -37,6 +37,8 @@ struct PayCode {
     limits: TillWalletResponse,
     /// The length of the password-free period in words; `None` if the policy has no such period.
     period: Option<String>,
+    /// True if the submitted form is the one for password-free codes.
+    is_switch: bool,
 }
 
 impl PayCode {
@@ -52,6 +54,7 @@ impl PayCode {
             code: None,
             limits,
             period: (period_ms > 0).then(|| request.lang.exact_duration(period_ms)),
+            is_switch: request.path != PATH,
         })
     }
 

@@ -12,7 +12,8 @@ use mpss_pages::layout::Layout;
 use mpss_pages::request::{PageRequest, PageResult, next_query};
 use mpss_pages::session::Identity;
 
-use super::accounts::{self, AccountOption};
+use super::accounts;
+use super::payment_methods::{Charge, PaymentMethods};
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/printed_sign.html")]
@@ -26,7 +27,7 @@ struct SignPage {
     amount: String,
     /// True if the payment has exceeded a limit that depends on the real-name tier.
     is_above_tier_limit: bool,
-    options: Vec<AccountOption>,
+    methods: PaymentMethods,
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -46,14 +47,12 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         Err(problem) if problem.status == 400 => return Ok(request.not_found()),
         Err(problem) => return Err(request.error_page(&problem).into()),
     };
-    let chosen = request.form.get("account_kind");
-    let options = match request.subscriber() {
-        Some(msisdn) => AccountOption::of_subscriber(
-            &request.or_error_page(accounts::subscriber_of(request, msisdn).await)?,
-            chosen,
-        ),
-        None => AccountOption::of_guest(chosen),
+    let subscriber = match request.subscriber() {
+        Some(msisdn) => Some(request.or_error_page(accounts::subscriber_of(request, msisdn).await)?),
+        None => None,
     };
+    let charge = if sign.fixed_price { Charge::Purchase(sign.price) } else { Charge::Unknown };
+    let methods = PaymentMethods::of(request, subscriber.as_ref(), charge);
     let path = format!("/pay/{}", sign.terminal_id);
     let (mut p, status) = request.layout_with_error(request.t("向商户付款", "Pay a merchant"), &path, problem);
     let code = problem.map_or("", |problem| problem.code.as_str());
@@ -66,7 +65,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     }
     let sign_in = request.subscriber().is_none().then(|| format!("/sign-in?{}", next_query(&path)));
     let amount = request.form.get("amount").to_owned();
-    Ok(request.render(status, &SignPage { p, sign, sign_in, number, amount, is_above_tier_limit, options }))
+    Ok(request.render(status, &SignPage { p, sign, sign_in, number, amount, is_above_tier_limit, methods }))
 }
 
 pub(super) async fn pay(mut request: PageRequest) -> PageResult {

@@ -3,7 +3,8 @@
 use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_client::{AccountResponse, StatementEntry, StatementResponse, endpoints};
-use mpss_domain::base::time::DAY_MS;
+use mpss_domain::BusinessDay;
+use mpss_http::ErrorCode;
 use mpss_http::percent::encoded;
 use mpss_pages::labelled::Labelled;
 use mpss_pages::layout::Layout;
@@ -31,12 +32,12 @@ struct StatementPage {
 }
 
 /// A statement entry with its display names.
-pub(super) struct Line {
-    pub(super) entry: StatementEntry,
+pub(crate) struct Line {
+    pub(crate) entry: StatementEntry,
     /// Product title, or the entry kind if there is no product.
-    pub(super) title: String,
+    pub(crate) title: String,
     /// The merchant, or the other side of a transfer.
-    pub(super) with: Option<String>,
+    pub(crate) with: Option<String>,
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -51,7 +52,12 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         Err(problem) => (Vec::new(), None, false, Some(problem)),
     };
     let path = format!("/accounts/{}", account.account_id);
-    let (p, status) = request.layout_with_error(request.t("交易明细", "Transactions"), &path, problem.as_ref());
+    let (mut p, status) = request.layout_with_error(request.t("交易明细", "Transactions"), &path, problem.as_ref());
+    if let Some(error) = p.error.as_mut().filter(|error| error.code == "invalid_time") {
+        request
+            .t("请按年-月-日填写日期，如 2026-12-26。", "Enter a date such as 2026-12-26.")
+            .clone_into(&mut error.text);
+    }
     let earlier = next_cursor.as_ref().map(|cursor| {
         let days = [("from", &from), ("until", &until)].map(|(name, day)| format!("{name}={}", encoded(day)));
         format!("{path}?{}&{}&cursor={}", days[0], days[1], encoded(cursor))
@@ -61,7 +67,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 /// Adds display names to the entries and orders them newest first.
-pub(super) async fn with_titles(request: &PageRequest, entries: Vec<StatementEntry>) -> Vec<Line> {
+pub(crate) async fn with_titles(request: &PageRequest, entries: Vec<StatementEntry>) -> Vec<Line> {
     let newest = entries.iter().rev().filter_map(StatementEntry::order).take(TITLES_MAX);
     let orders = orders::orders_by_id(request, newest.collect()).await;
     let named = entries.into_iter().rev().map(|entry| {
@@ -76,14 +82,24 @@ pub(super) async fn with_titles(request: &PageRequest, entries: Vec<StatementEnt
     named.collect()
 }
 
-async fn lines(request: &PageRequest, account: &str) -> Result<StatementResponse, ApiProblem> {
-    let day = |name: &'static str| {
-        let text = request.query.non_empty(name)?;
-        Some(mpss_http::validation::field::time(name, &format!("{text}T00:00:00+08:00")))
+/// Reads the page of a statement that the query selects with `from`, `until` and `cursor`. Both days are included.
+pub(crate) async fn lines(request: &PageRequest, account: &str) -> Result<StatementResponse, ApiProblem> {
+    let invalid = |name: &str, zh: &str, en: &str| ApiProblem {
+        detail: en.to_owned(),
+        detail_zh: zh.to_owned(),
+        field: Some(name.to_owned()),
+        ..ErrorCode::InvalidValue.into()
     };
-    let from = day("from").transpose()?.map(|time| time.to_string());
-    // The end date is inclusive.
-    let until = day("until").transpose()?.map(|time| time.plus_ms(DAY_MS).to_string());
+    let day = |name: &str| {
+        let error = || invalid(name, "请选择日期，如 2026-12-26。", "Choose a date, such as 2026-12-26.");
+        request.query.non_empty(name).map(|text| BusinessDay::parse_lenient(text).ok_or_else(error)).transpose()
+    };
+    let (first, last) = (day("from")?, day("until")?);
+    if first.zip(last).is_some_and(|(first, last)| last < first) {
+        return Err(invalid("until", "结束日期不能早于开始日期。", "The end date must not be before the start date."));
+    }
+    let from = first.map(|day| day.start().to_string());
+    let until = last.map(|day| day.next().start().to_string());
     let mut query = vec![("limit", LINES)];
     query.extend(from.as_deref().map(|from| ("from", from)));
     query.extend(until.as_deref().map(|until| ("to", until)));

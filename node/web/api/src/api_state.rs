@@ -1,10 +1,12 @@
 //! Shared state of the public API's handlers.
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use mpss_client::CatalogueProduct;
 use mpss_config::HttpSettings;
 use mpss_core::caller::CallerRequest;
 use mpss_core::context::Context;
@@ -15,7 +17,7 @@ use mpss_core::sms::SmsCommands;
 use mpss_core::staff::StaffAuth;
 use mpss_domain::number_plan::NumberInfo;
 use mpss_domain::sps::admission::SettlementAccount;
-use mpss_domain::{Command, LogTime, Msisdn, ProvinceId, Reply};
+use mpss_domain::{Command, LogTime, Msisdn, ProductId, ProvinceId, Reply};
 use mpss_http::admission::Admission;
 use mpss_http::in_flight::{InFlight, InFlightSlot};
 use mpss_http::rate_limit::{RateLimiter, key_of};
@@ -23,6 +25,7 @@ use mpss_http::{ErrorCode, Problem};
 use mpss_runtime::{Slot, Slots};
 use mpss_secrets::card_cipher::CardCipher;
 use mpss_secrets::message_signature::Nonces;
+use mpss_values::Application;
 
 use crate::access::caller_rates::CallerRates;
 use crate::access::guesses::{GuessLimits, Source};
@@ -30,6 +33,7 @@ use crate::access::operations::Operations;
 use crate::change_index::ChangeIndex;
 use crate::custody_cache::CustodyCache;
 use crate::leader::LeaderLink;
+use crate::recent_reads::{RecentReads, Retention};
 
 /// A function that renders the body of `/metrics`.
 pub type MetricsText = Arc<dyn Fn() -> String + Send + Sync>;
@@ -40,8 +44,12 @@ const WAITS_MAX: usize = 2_048;
 const SUBSCRIBER_WAITS_MAX: usize = 16;
 /// The same for any other caller, and for the requests that one province forwards.
 const CALLER_WAITS_MAX: usize = 256;
-/// Maximum number of searches of the catalogue that run or wait.
-const CATALOGUE_SEARCHES_MAX: usize = 16;
+/// A location is personal data, and only decides what the catalogue lists: a purchase asks the network again.
+const LOCATIONS: Retention =
+    Retention { fresh: Duration::from_secs(5), stale: Duration::from_secs(60), keys_max: 50_000 };
+/// The keys are all provinces and kinds of product. A purchase states its price, so an old one is never charged.
+const VISITED_PRODUCTS: Retention =
+    Retention { fresh: Duration::from_secs(5), stale: Duration::from_secs(60), keys_max: 512 };
 
 /// Limits of the public API.
 #[derive(Clone)]
@@ -83,6 +91,15 @@ impl std::fmt::Debug for HttpOptions {
     }
 }
 
+/// A page of the products that another province offers to visitors.
+#[derive(Default)]
+pub struct VisitedPage {
+    /// The products, by id.
+    pub products: BTreeMap<ProductId, CatalogueProduct>,
+    /// True if another page follows.
+    pub has_more: bool,
+}
+
 /// The slots of one long-polling request. Released on drop.
 pub struct WaitSlots {
     _of_node: InFlightSlot,
@@ -116,10 +133,14 @@ pub struct ApiParts {
     pub(crate) forwards: Slots<ProvinceId>,
     /// Counts the checks that await the identity service.
     pub identity_checks: InFlight,
-    /// Counts the searches of the catalogue that run or wait.
-    pub catalogue_searches: InFlight,
-    /// Held during a search of the catalogue, so that a flood delays only other searches.
+    /// Counts the long searches of the catalogue that run or wait, by whether the caller is authenticated.
+    pub catalogue_searches: Slots<bool>,
+    /// Held during a long search of the catalogue, so that a flood delays only other searches.
     pub catalogue_search: Arc<tokio::sync::Mutex<()>>,
+    /// The province in which the network has located each subscriber who is browsing the catalogue, if in any.
+    pub locations: RecentReads<Msisdn, Option<ProvinceId>>,
+    /// The first page that each other province offers to visitors: of one kind of product, or of all.
+    pub visited_products: RecentReads<(ProvinceId, Option<Application>), Arc<VisitedPage>>,
     /// Counts requests in flight, except at the operator and metrics listeners.
     pub in_flight: InFlight,
     /// The queue in which requests of clients and partners wait under load.
@@ -180,7 +201,9 @@ impl ApiState {
             waits: InFlight::new(WAITS_MAX),
             waits_by_caller: Slots::default(),
             forwards: Slots::default(),
-            catalogue_searches: InFlight::new(CATALOGUE_SEARCHES_MAX),
+            catalogue_searches: Slots::default(),
+            locations: RecentReads::new(&context.env, LOCATIONS),
+            visited_products: RecentReads::new(&context.env, VISITED_PRODUCTS),
             catalogue_search: Arc::default(),
             identity_checks: InFlight::new(context.settings.identity.in_flight_max),
             in_flight: InFlight::new(options.requests_in_flight_max).counted_in(context.alarms.requests().clone()),

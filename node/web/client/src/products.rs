@@ -86,8 +86,8 @@ pub struct CatalogueResponse {
     pub location: ProvinceId,
     /// Available products: those of a visited province, then this province's, then national ones.
     pub products: Vec<CatalogueProduct>,
-    /// False if products may be missing, because the visited province does not respond, or the national platform has not
-    /// sent all of its own yet.
+    /// False if products may be missing, because the network or the visited province does not respond, or the national
+    /// platform has not sent all of its own yet.
     pub complete: bool,
 
     /// With `explain=true`: this province's other products, and why they are hidden.

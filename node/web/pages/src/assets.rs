@@ -13,6 +13,8 @@ pub const CONSOLE_CSS: &str = include_str!("../assets/console.css");
 
 /// The style sheet of all pages.
 pub static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::html::STYLE.as_bytes());
+/// The additional style sheet of subscriber pages.
+pub static WALLET_STYLE: Asset = Asset::new("/wallet.css", CSS, include_bytes!("../assets/wallet.css"));
 /// The additional style sheet of staff pages.
 pub static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, CONSOLE_CSS.as_bytes());
 /// The script that refreshes staff pages.

@@ -10,11 +10,28 @@ use mpss_values::{Timestamp, YuanSum};
 use super::form::Fields;
 use super::labels::{Tone, error_text};
 use super::lang::Lang;
-use super::navigation::{self, NavItem, NavSection};
+use super::navigation::{Entry, NavItem};
 use crate::labelled::Labelled;
 
 /// UTC+8, in ms.
 const EIGHT_HOURS_MS: u64 = 28_800_000;
+
+/// The path, icon, Chinese and English name of a tab, and the first path segments of its pages.
+type Tab = (&'static str, &'static str, &'static str, &'static str, &'static [&'static str]);
+
+const SUBSCRIBER_TABS: &[Tab] = &[
+    ("/", "home", "首页", "Home", &["", "top-up", "top-ups", "transfer", "transfers"]),
+    ("/shop", "shopping", "商城", "Shop", &["shop", "products"]),
+    ("/pay-code", "code", "付款码", "Pay", &["pay-code", "pay"]),
+    ("/orders", "orders", "订单", "Orders", &["orders", "disputes"]),
+    ("/me", "user", "我的", "Me", &[]),
+];
+
+const GUEST_TABS: &[Tab] = &[
+    ("/", "shopping", "商城", "Shop", &["", "shop", "products"]),
+    ("/sign-in", "user", "登录", "Sign in", &["sign-in", "forgot-password", "reset-password"]),
+    ("/open", "card_sale", "开通账户", "Open an account", &["open"]),
+];
 
 /// Data shared by all pages.
 pub struct Layout {
@@ -25,7 +42,7 @@ pub struct Layout {
     /// Name of the portal's province.
     pub province: String,
     /// The sidebar; empty unless a staff user is signed in.
-    pub sections: Vec<NavSection>,
+    pub sidebar: Vec<Entry>,
     /// Conditions that need attention, shown above every staff page.
     pub banner: Vec<Notice>,
     /// Content of the console's search field; `None` if the user has none.
@@ -46,6 +63,15 @@ pub struct Layout {
     pub is_live: bool,
     /// The error to show, if any.
     pub error: Option<FormError>,
+    /// The fields that have an error. The alert links to them.
+    pub invalid_fields: Vec<InvalidField>,
+}
+
+/// A field with an error.
+pub struct InvalidField {
+    pub(crate) name: String,
+    pub(crate) label: String,
+    pub(crate) text: String,
 }
 
 /// A line of the banner.
@@ -67,26 +93,37 @@ impl Layout {
         self.lang == Lang::English
     }
 
-    /// Returns the navigation of the subscriber portal.
-    pub fn subscriber_links(&self) -> Vec<NavItem> {
-        let all = if self.display_name.is_some() {
-            vec![
-                ("/", "首页", "Home"),
-                ("/orders", "订单", "Orders"),
-                ("/accounts", "账户", "Accounts"),
-                ("/support", "客服", "Support"),
-            ]
-        } else {
-            vec![("/", "商品", "Shop"), ("/sign-in", "登录", "Sign in"), ("/open", "开通账户", "Open an account")]
+    /// Returns the tabs of the subscriber portal.
+    pub fn subscriber_tabs(&self) -> Vec<NavItem> {
+        let tabs = if self.display_name.is_some() { SUBSCRIBER_TABS } else { GUEST_TABS };
+        let segment = self.here.split('/').nth(1).unwrap_or_default();
+        let item = |&(path, icon, zh, en, segments): &Tab| NavItem {
+            path,
+            name: self.t(zh, en),
+            icon,
+            is_current: segments.contains(&segment),
         };
-        let current = navigation::current(all.iter().map(|(path, ..)| *path), &self.here);
-        let item = |(path, zh, en)| NavItem { path, name: self.t(zh, en), icon: "", is_current: current == Some(path) };
-        all.into_iter().map(item).collect()
+        let mut items: Vec<_> = tabs.iter().map(item).collect();
+        if self.display_name.is_some() && items.iter().all(|item| !item.is_current) {
+            // The last tab leads to all other pages.
+            items.last_mut().expect("there are tabs").is_current = true;
+        }
+        items
+    }
+
+    /// Returns the URL of the subscriber portal's own style sheet.
+    pub fn wallet_style(&self) -> &'static str {
+        crate::assets::WALLET_STYLE.url()
     }
 
     /// Returns the path of the user's start page.
     pub fn first(&self) -> &'static str {
-        self.sections.first().map_or("/", |section| section.items[0].path)
+        self.sidebar.first().map_or("/", Entry::path)
+    }
+
+    /// Returns the sidebar's current entry, if it has several pages.
+    pub fn entry_with_tabs(&self) -> Option<&Entry> {
+        self.sidebar.iter().find(|entry| entry.is_current() && entry.pages.len() > 1)
     }
 
     /// Returns the URL of the style sheet.
@@ -285,6 +322,11 @@ impl FormError {
         Self { field: field.to_owned(), text: text.to_owned(), code: code.to_owned() }
     }
 
+    /// Returns the CSS class of the message. A request to sign in is not the user's mistake.
+    pub fn class(&self) -> &'static str {
+        if self.code == crate::request::NOT_SIGNED_IN { "note" } else { "alert" }
+    }
+
     /// Converts an API error, and infers its field from the code if it names none.
     pub fn of(problem: &ApiProblem, lang: Lang) -> Self {
         let usual = match problem.code.as_str() {
@@ -303,7 +345,10 @@ impl FormError {
         let field = problem.field.clone().unwrap_or_else(|| usual.to_owned());
         let text =
             error_text(lang, &problem.code, &field).unwrap_or_else(|| lang.t(&problem.detail_zh, &problem.detail));
-        Self { field, text: sentence(text), code: problem.code.clone() }
+        // The English detail begins with the line.
+        let line = problem.line.filter(|line| *line > 0 && lang == Lang::Chinese);
+        let place = line.map(|line| format!("文件第 {line} 行有误：")).unwrap_or_default();
+        Self { field, text: place + &sentence(text), code: problem.code.clone() }
     }
 }
 

@@ -3,13 +3,18 @@
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use axum::http::StatusCode;
+use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_api::InProcessClient;
+use mpss_api::recent_reads::{RecentReads, Retention};
+use mpss_client::OrderResponse;
 use mpss_config::{PortalSettings, Settings};
 use mpss_core::alarms::shared::Alarms;
 use mpss_core::context::Context;
+use mpss_core::nation;
 use mpss_core::request_error::RequestError;
-use mpss_domain::{ProvinceId, State};
+use mpss_domain::{Msisdn, OrderId, ProvinceId, State};
 use mpss_gateways::tls::PartnerTls;
 use mpss_http::body::BodyLimits;
 use mpss_http::log_throttle::LogThrottle;
@@ -19,12 +24,25 @@ use mpss_runtime::Env;
 use crate::capability::Capability;
 use crate::catalogue::Catalogue;
 use crate::knowledge_base::KnowledgeBase;
+use crate::layout::FormError;
 use crate::navigation::Link;
+use crate::request::PageRequest;
 use crate::session::SessionKeys;
+use crate::task::Tasks;
+
+/// An order's status changes, so an earlier response only stands in for a slow province.
+const REMOTE_ORDERS: Retention = Retention { fresh: Duration::ZERO, stale: Duration::from_secs(60), keys_max: 10_000 };
+const PORTAL_URLS: Retention =
+    Retention { fresh: Duration::from_secs(60), stale: Duration::from_secs(86_400), keys_max: 64 };
+/// Maximum length of another province's URL, in bytes.
+const URL_BYTES_MAX: usize = 280;
 
 /// Shared state of the portal pages. Cheap to clone.
 #[derive(Clone)]
 pub struct Portal(pub Arc<PortalParts>);
+
+/// Renders a sign-in form that leads to a URL of the site, with a status and the reason why it is shown.
+pub type SignInForm = fn(&PageRequest, Option<&str>, StatusCode, Option<FormError>) -> Response;
 
 /// The contents of a [`Portal`].
 pub struct PortalParts {
@@ -40,6 +58,8 @@ pub struct PortalParts {
     pub addresses: RateLimiter,
     /// The set of pages that the listener serves.
     pub site: Site,
+    /// Renders the site's sign-in form in place of a page that needs a session.
+    pub sign_in: SignInForm,
     /// The help articles.
     pub help: KnowledgeBase,
     /// The sidebar's links and the generated forms.
@@ -47,6 +67,9 @@ pub struct PortalParts {
     /// The path templates of the pages that accept a file.
     pub upload_routes: Vec<&'static str>,
     pub(crate) origin_warnings: LogThrottle,
+    /// The orders in other provinces that subscribers have just listed.
+    pub remote_orders: RecentReads<(Msisdn, OrderId), Arc<OrderResponse>>,
+    portal_urls: RecentReads<ProvinceId, Option<String>>,
 }
 
 /// The contents of the console, which are the same for all nodes of a process.
@@ -55,10 +78,13 @@ pub struct SiteMap {
     pub capabilities: &'static [Capability],
     /// The generated forms. Built on first use, so that a node starts without them.
     pub catalogue: LazyLock<Catalogue>,
+    /// The tasks of the capabilities. Built on first use, so that a node starts without them.
+    pub tasks: LazyLock<Tasks>,
 }
 
 impl SiteMap {
-    pub(crate) fn links(&self) -> impl Iterator<Item = &'static Link> + use<> {
+    /// Returns the links of all capabilities.
+    pub fn links(&self) -> impl Iterator<Item = &'static Link> + use<> {
         self.capabilities.iter().flat_map(|capability| capability.navigation)
     }
 }
@@ -76,7 +102,7 @@ impl PortalParts {
         context: Context,
         api: InProcessClient,
         session_keys: SessionKeys,
-        site: Site,
+        (site, sign_in): (Site, SignInForm),
         help: KnowledgeBase,
         map: &'static SiteMap,
         upload_routes: Vec<&'static str>,
@@ -90,12 +116,15 @@ impl PortalParts {
             &*context.env.random,
         );
         Self {
+            remote_orders: RecentReads::new(&context.env, REMOTE_ORDERS),
+            portal_urls: RecentReads::new(&context.env, PORTAL_URLS),
             context,
             api,
             session_keys,
             body,
             addresses,
             site,
+            sign_in,
             help,
             map,
             upload_routes,
@@ -126,6 +155,23 @@ impl PortalParts {
     /// Returns the TLS settings for calls to partners.
     pub const fn partner_tls(&self) -> &PartnerTls {
         &self.context.partner_tls
+    }
+
+    /// Returns the URL of another province's subscriber portal, if that province has stated one in time.
+    pub async fn portal_url_of(&self, province: ProvinceId) -> Option<String> {
+        let context = self.context.clone();
+        let read = async move { nation::query(&context, province, nation::PORTAL_PATH, &()).await };
+        let url = self.portal_urls.get(province, Box::pin(read)).await.flatten()?;
+        // Another scheme could run a script.
+        let is_web = url.starts_with("https://") || url.starts_with("http://");
+        (is_web && url.len() <= URL_BYTES_MAX).then_some(url)
+    }
+
+    /// Returns the numbers of the group's voters and learners, as this node knows them.
+    #[must_use]
+    pub fn members(&self) -> Vec<u64> {
+        let status = self.context.replica.watch().borrow().clone();
+        status.voters.keys().chain(status.learners.keys()).copied().collect()
     }
 
     /// Returns `true` if the province is connected to the UPP.

@@ -223,8 +223,8 @@ const SECTIONS: &[(DisclosureTopic, Pair, &[Paragraph])] = &[
             (
                 always,
                 [
-                    "处理的信息：本页载明的运营机构是个人信息处理者。我们处理您的手机号码、号码和 SIM 卡的变更情况、姓名、证件号码及有效期、银行卡标识和尾号、交易记录、交易时所在省份、收货信息、客服记录和访问日志。其中证件和金融账户信息属于敏感个人信息。",
-                    "What is processed: the operator named here is responsible for your personal data. It processes your phone number, changes of your line and SIM, your name, ID number and its expiry, a token and the last digits of your bank card, your transactions, the province in which you made them, delivery addresses, your contacts with customer service, and access logs. ID and financial data are sensitive personal data.",
+                    "处理的信息：本页载明的运营机构是个人信息处理者。我们处理您的手机号码、号码和 SIM 卡的变更情况、姓名、证件号码及有效期、银行卡标识和尾号、交易记录、交易或浏览商品时所在省份、收货信息、客服记录和访问日志。其中证件和金融账户信息属于敏感个人信息。",
+                    "What is processed: the operator named here is responsible for your personal data. It processes your phone number, changes of your line and SIM, your name, ID number and its expiry, a token and the last digits of your bank card, your transactions, the province in which you made them or browse the shop, delivery addresses, your contacts with customer service, and access logs. ID and financial data are sensitive personal data.",
                 ],
             ),
             (

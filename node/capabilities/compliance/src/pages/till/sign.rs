@@ -9,23 +9,13 @@ use mpss_values::TerminalKind;
 
 use super::own_terminal;
 
-/// Returns the URL of the subscriber portal without a trailing slash, or `None` if it is unknown.
-fn portal_url(request: &PageRequest) -> Option<String> {
-    let settings = &request.portal.settings();
-    match settings.portal.public_url.trim_end_matches('/') {
-        "" if settings.auth.is_development() => settings.portal.address().map(|address| format!("http://{address}")),
-        "" => None,
-        url => Some(url.to_owned()),
-    }
-}
-
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let id = own_terminal(&request, &[TerminalKind::Sign]).await?.terminal_id;
     // This is the customer's view, so a sign that takes no payments cannot be printed.
     let sign = request.or_error_page(request.portal.api.call(tills::sign(&id)).await)?;
     let mut page = PageBuilder::new(&request, request.t("收款码", "QR sign"), &format!("{SP_TERMINALS}/{id}/sign"));
     page.quiet_button(request.t("← 返回", "← Back"), format!("{SP_TERMINALS}/{id}"));
-    let Some(portal) = portal_url(&request) else {
+    let Some(portal) = mpss_core::nation::portal_url(request.portal.settings()) else {
         page.warning(request.t(
             "平台尚未配置用户门户的网址（portal.public_url），暂时无法生成收款码。请提交工单联系我们。",
             "The sign cannot be printed, because the portal's address (portal.public_url) is not set. Please open a work order.",

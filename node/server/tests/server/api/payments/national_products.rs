@@ -130,3 +130,66 @@ async fn catalogue_with_a_filter_finds_a_product_beyond_the_first_page() {
         assert_eq!((&page["products"][0]["title"], page.get("next_cursor")), (&json!("train"), None), "{filter}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn category_is_filtered_here_and_in_the_visited_province() {
+    let api = with_cached_products().await;
+    api.node.product_for(Application::Lottery, Scope::Local).await;
+    serve_visited_page(&api, Some("Z"), 1);
+    for (application, count) in [("lottery", 1), ("ticketing", 2), ("shopping", 0)] {
+        let path = format!("/v1/catalogue?msisdn={}&location=51&application={application}", local(1));
+        assert_eq!(api.get(&path).await.is(200).json()["products"].as_array().unwrap().len(), count, "{application}");
+        let (.., call) = api.peers.calls().pop().unwrap();
+        assert!(call.path.contains(application), "{}", call.path);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn quick_catalogue_shares_one_anonymous_request_and_outlasts_an_outage() {
+    let api = TestApi::open().await;
+    api.product(Scope::Local).await;
+    let listed = async |last| {
+        let page =
+            api.get(&format!("/v1/catalogue?msisdn={}&location=51&quick=true", local(last))).await.is(200).json();
+        (page["products"].as_array().unwrap().len(), page["complete"].as_bool().unwrap())
+    };
+    serve_visited_page(&api, None, 50);
+    for last in 1..=3 {
+        assert_eq!(listed(last).await, (4, true));
+    }
+    let calls = api.peers.calls();
+    assert_eq!(calls.len(), 1);
+    assert!(!calls[0].2.path.contains(&local(1).to_string()), "{}", calls[0].2.path);
+
+    api.peers.replies(Reply::Fails(PeerError::Unreachable));
+    tokio::time::advance(Duration::from_secs(6)).await;
+    assert_eq!((listed(1).await, api.peers.calls().len()), ((4, true), 2), "the last response stands in");
+    tokio::time::advance(Duration::from_secs(60)).await;
+    assert_eq!(listed(1).await, (1, false));
+    serve_visited_page(&api, None, 50);
+    assert_eq!(listed(1).await, (4, true));
+}
+
+#[tokio::test(start_paused = true)]
+async fn anonymous_searches_of_a_large_catalogue_leave_room_for_subscribers() {
+    let api = with_cached_products().await;
+    let version = |number| Version { series: ISSUED, number };
+    for page in 0..12_u16 {
+        let number = 7 + u64::from(page);
+        let publications =
+            (0..100).map(|row| on_sale(100 + page * 100 + row, &format!("seat {page}.{row}."))).collect();
+        let page = PublicationPage { after: version(number), upto: version(number + 1), is_last: true, publications };
+        api.node.propose(Command::ImportPublications(Box::new(page))).await;
+    }
+    let path = |filter: &str| format!("/v1/catalogue?msisdn={}&limit=5&{filter}", local(1));
+    let anonymous = |filter: &str| execute(&api.router, TestRequest::get(path(filter)).anonymous());
+    let flood = futures::future::join_all((0..12).map(|_| anonymous("search=11.99.")));
+    let own = api.execute(TestRequest::get(path("search=11.99.")).subscriber(local(1)));
+    let last = ProductId::issue(ISSUED, ProvinceId::NATIONAL, 1_299);
+    let short = futures::future::join(anonymous("search=seat"), anonymous(&format!("product_id={last}")));
+    let (flood, own, short) = tokio::join!(biased; flood, own, short);
+    assert!(flood.iter().any(|response| response.status == 503) && flood.iter().any(|response| response.status == 200));
+    assert_eq!(own.is(200).json()["products"][0]["title"], "seat 11.99.");
+    assert_eq!(short.0.is(200).json()["products"].as_array().unwrap().len(), 5);
+    assert_eq!(short.1.is(200).json()["products"][0]["title"], "seat 11.99.");
+}
