@@ -91,7 +91,7 @@ pub enum StartError {
         source: std::io::Error,
     },
     /// A durable record is corrupt. The replica must not run with this data.
-    #[error("{file} is damaged at byte {offset}: {reason}; repair it with `mpss verify --merge`")]
+    #[error("{file} is damaged at byte {offset}: {reason}; repair it with `mpss data verify --merge`")]
     Damaged {
         /// The damaged file.
         file: String,

@@ -16,7 +16,7 @@ const BROKE_INVARIANT: &str = "broke an invariant";
 /// Describes the `panic` of `state` in log entry `index`, with the remedy.
 pub(crate) fn describe_panic(state: &State, index: u64, batch: &Batch, panic: &(dyn Any + Send)) -> String {
     let (work, remedy) = match state.quarantine_for_panic(batch) {
-        Some(work) => (work.to_string(), format!("run `mpss quarantine --entry {index} --reason TEXT` on each")),
+        Some(work) => (work.to_string(), format!("run `mpss data quarantine --entry {index} --reason TEXT` on each")),
         None => {
             ("the day cut or a change of the policy".to_owned(), "only a corrected release can start them".to_owned())
         }

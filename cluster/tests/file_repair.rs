@@ -113,7 +113,7 @@ async fn truncated_segment_fails_startup_with_remedy() {
     group.devices[&1].edit("log", &name, |bytes| bytes.truncate(500));
     let error = group.start_node(1).await.unwrap_err();
     assert!(matches!(&error, StartError::Damaged { file, .. } if *file == name), "{error}");
-    assert!(error.to_string().contains("mpss verify --merge"), "{error}");
+    assert!(error.to_string().contains("mpss data verify --merge"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -84,7 +84,7 @@ pub(crate) fn read_secrets(paths: &[PathBuf]) -> Result<Option<Layer>, SettingsE
             io::ErrorKind::PermissionDenied => {
                 format!("cannot be read: {error}; run the command as the node's user (sudo -u mpss mpss …)")
             }
-            _ => format!("cannot be read: {error}; put it in place with `mpss install`"),
+            _ => format!("cannot be read: {error}; put it in place with `mpss node install`"),
         })
     })?;
     // systemd's credentials and the Secret volumes of Kubernetes are readable by a group.
@@ -98,7 +98,7 @@ pub(crate) fn read_secrets(paths: &[PathBuf]) -> Result<Option<Layer>, SettingsE
 pub(crate) fn name_absent_secrets(mut error: SettingsError, absent: Option<&PathBuf>) -> SettingsError {
     if let (SettingsError::Invalid(problems), Some(path)) = (&mut error, absent) {
         for problem in problems.iter_mut().filter(|one| one.key == "password.peppers" && one.source.is_none()) {
-            let remedy = format!("; {} does not exist: copy the province's with `mpss install`", path.display());
+            let remedy = format!("; {} does not exist: copy the province's with `mpss node install`", path.display());
             problem.expected.push_str(&remedy);
         }
     }

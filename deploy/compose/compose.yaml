@@ -1,7 +1,7 @@
 # A nation on one machine: the national platform (cn), Guangdong (gd) and Beijing (bj), three nodes each, with
 # production security and simulated partners. See docs/tutorials/compose.md.
 #
-# `mpss trial` knows the names of the nodes and simulators, and the published ports (simulations/tools/src/trial/nation.rs).
+# `mpss simulate trial` knows the names of the nodes and simulators, and the published ports (simulations/tools/src/trial/nation.rs).
 name: mpss
 
 x-confined: &confined
@@ -30,7 +30,7 @@ x-node: &node
     # `setup` has mounted this volume at another path.
     MPSS__TLS__DIR: /etc/mpss/tls
   healthcheck:
-    test: [CMD, /usr/bin/mpss, health, --ready]
+    test: [CMD, /usr/bin/mpss, node, health, --ready]
     interval: 10s
     timeout: 10s
     start_period: 60s
@@ -45,6 +45,7 @@ services:
     network_mode: none
     working_dir: /
     command:
+      - simulate
       - trial
       - setup
       - --owner=10001
@@ -72,7 +73,7 @@ services:
   # nodes itself, because Podman runs health checks only under systemd.
   seed:
     <<: *tool
-    command: [trial, seed]
+    command: [simulate, trial, seed]
     volumes: ["admin:/trial/admin"]
     depends_on: [cn-1, cn-2, cn-3, gd-1, gd-2, gd-3, bj-1, bj-2, bj-3, sp, sms, ismp, bank]
 
@@ -80,7 +81,7 @@ services:
   trial:
     <<: *tool
     profiles: [tools]
-    entrypoint: [/usr/bin/mpss, trial]
+    entrypoint: [/usr/bin/mpss, simulate, trial]
     command: [--help]
     volumes: ["admin:/trial/admin:ro"]
 

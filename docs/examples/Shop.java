@@ -1,7 +1,7 @@
 // A shop in Java 17 that uses a generated client. The guide "Become an SP" shows how to build it.
 //
 //     java Shop ready.json MSISDN REFERENCE AMOUNT REFUND    makes one sale, and refunds a part of it
-//     java Shop ready.json                                   serves `mpss sp-conformance`
+//     java Shop ready.json                                   serves `mpss sandbox conformance`
 
 import com.fasterxml.jackson.databind.*;
 import com.sun.net.httpserver.*;
@@ -120,7 +120,7 @@ class Shop {
         return new WebhookResult().orderId(order).result(cancels || DELIVERED.contains(order) ? DeliveryResult.ACCEPTED : DeliveryResult.REFUSED);
     }
 
-    /** Only for `mpss sp-conformance`, which names the request to send. It has no authentication. */
+    /** Only for `mpss sandbox conformance`, which names the request to send. It has no authentication. */
     static void receiveTask(HttpExchange exchange) throws IOException {
         JsonNode task = JSON.readTree(exchange.getRequestBody());
         respond(exchange, 202, Map.of());

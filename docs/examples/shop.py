@@ -47,7 +47,7 @@ def read_events():
             last_event[0] = events[-1]["number"]
 
 
-def run_task(task):  # only for `mpss sp-conformance`, which names the request to send
+def run_task(task):  # only for `mpss sandbox conformance`, which names the request to send
     order = f"/v1/sp/orders/{task.get('order_id')}"
     match task.pop("task"):
         case "charge": call_api("POST", "/v1/sp/charges", task)

@@ -1,7 +1,7 @@
 // A shop in TypeScript that uses a generated client. The guide "Become an SP" shows how to build it.
 //
 //     node out/shop.js ready.json MSISDN REFERENCE AMOUNT REFUND    makes one sale, and refunds a part of it
-//     node out/shop.js ready.json                                   serves `mpss sp-conformance`
+//     node out/shop.js ready.json                                   serves `mpss sandbox conformance`
 
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -75,7 +75,7 @@ function processWebhook({ orderId, kind, reference, amount }: mpss.Webhook): mps
   return { orderId, result: kind === "cancel" || delivered.has(orderId) ? "accepted" : "refused" };
 }
 
-/** Only for `mpss sp-conformance`, which names the request to send. It has no authentication. */
+/** Only for `mpss sandbox conformance`, which names the request to send. It has no authentication. */
 async function runTask(task: Record<string, string>) {
   const order = { id: task.order_id, refundOrder: { amount: task.amount, reason: "缺货" }, spReverseOrder: { reason: "缺货" } };
   switch (task.task) {

@@ -1,6 +1,7 @@
 //! The bundle of a node's clock, randomness, tasks, disk and network.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::{Clock, Disk, Random, Spawner, Supervisor, Transport};
 
@@ -21,6 +22,17 @@ pub struct Env {
     pub transport: Arc<dyn Transport>,
     /// Measures the memory of the process. Returns `None` in a simulation.
     pub memory_usage: fn() -> Option<MemoryUsage>,
+    /// Measures the CPU time of the process. Returns `None` in a simulation.
+    pub cpu_usage: fn() -> Option<CpuUsage>,
+}
+
+/// The CPU time of a process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CpuUsage {
+    /// User and system time since the process started.
+    pub time: Duration,
+    /// The cores on which the process may run, or its cgroup's quota if that is less, in thousandths of a core.
+    pub limit_millicores: u64,
 }
 
 /// The memory of a process, in bytes.
@@ -47,7 +59,16 @@ impl Env {
     ) -> Self {
         let supervisor = Supervisor::new(clock.clone(), spawner);
         transport.report_to(&supervisor);
-        Self { clock, random, spawner: supervisor.spawner(), supervisor, disk, transport, memory_usage: || None }
+        Self {
+            clock,
+            random,
+            spawner: supervisor.spawner(),
+            supervisor,
+            disk,
+            transport,
+            memory_usage: || None,
+            cpu_usage: || None,
+        }
     }
 }
 

@@ -334,12 +334,13 @@ def test_user_enrols_by_qr_code_signs_in_and_approves(request, staff, width, lan
     browser.press("main button")
     browser.screenshot("recovery-codes")
     expect("recovery codes, and the link again", (len(browser.find("ol code")), demo.operator.request(f"GET {link}").status), (10, 422))
-    browser.open(demo.operator.url)
+    request_link = f"{demo.operator.url}/operator/approvals?id={approval}"
+    browser.open(request_link)
     browser.screenshot("sign-in")
     code = one_time_code(secret, 1)
     browser.fill("main", name=name, password=password, one_time_code=code)
     browser.press("main button")
-    browser.open(f"{demo.operator.url}/operator/approvals")
+    expect("the page after the sign-in", browser.driver.current_url, request_link)
     browser.screenshot("waiting")
     again = demo.listener("operator", node=1).request("POST /v1/staff-sessions", None, {"name": name, "password": password, "code": code})
     expect("the same code at another node", code_of(again), (422, "sign_in_refused"))
@@ -366,18 +367,18 @@ def test_console_pages_are_accessible_and_refresh_themselves(request, staff, wid
     # Pages that no sidebar links to.
     details = {
         "hua": [],
-        "gui": ["/compliance/blocklist/new"],
+        "gui": ["/tasks/add_blocklist_entry"],
         "mei": [f"/service/subscribers/{staff.buyer[0]}", f"/operator/orders/{order}"],
         "zhu": [f"/sp/orders/{order}", f"/sp/products/{staff.product}"],
         "shen": ["/users/cai", f"/merchants/products/{staff.product}", "/audit/changes?kind=user&object=mei", "/statistics?rows=sp&columns=channel"],
-        "wei": ["/tokens/counter", f"/merchants/{sp}", f"/merchants/{sp}/webhooks", "/cluster?replace=1", "/alarms/runbooks/no_leader", "/search?for=a", "/operations/set_channel"],
+        "wei": ["/tokens/counter", f"/merchants/{sp}", f"/merchants/{sp}/webhooks", "/cluster?replace=1", "/alarms/runbooks/no_leader", "/search?for=a", "/tasks/add_channel"],
     }
     for name, paths in details.items():
         browser.driver.delete_all_cookies()
         browser.open(demo.operator.url)
         browser.fill("main", name=name, password=demo.users[name]["password"], one_time_code=demo.users[name]["recovery_codes"].pop())
         browser.press("main button")
-        for page in [link.get_attribute("href") for link in browser.find("#menu li a")] + [demo.operator.url + path for path in paths]:
+        for page in browser.console_pages() + [demo.operator.url + path for path in paths]:
             if page not in seen:
                 seen.add(page)
                 browser.open(page)
@@ -410,6 +411,14 @@ def test_oidc_sign_in_refuses_unknown_accounts_and_forged_tokens(staff):
     expect("an unpublished key, and a different browser", [status(({}, oidc.unlisted)), status(None, pages())], [422, 422])
 
 
+def test_link_survives_an_oidc_sign_in(staff):
+    """The start page has the status 200, and the linked page 404."""
+    pages = PageClient(staff.demo.operator)
+    form = pages.go("/service/work-orders/K20260101120000000-44-00001?view=all")
+    start = re.search(r'href="(/operator/sso[^"]*)"', form.body)[1]
+    expect("the form, and the linked page", (form.status, staff.oidc.sign_in(pages, "chen@example.com", start=start)), (401, 404))
+
+
 def test_oidc_sign_in_works_with_a_provider_that_accepts_only_client_secret_post(staff, monkeypatch):
     monkeypatch.setattr(staff.oidc, "accepts_only_post", True)
     expect("the sign-in", staff.oidc.sign_in(PageClient(staff.demo.operator), "chen@example.com"), 200)
@@ -421,7 +430,7 @@ def test_oidc_sign_in_works_with_a_provider_that_accepts_only_client_secret_post
 def test_every_operation_follows_the_permission_table_for_every_caller(sale):
     """Changes are sent with a body that is not JSON, so a permitted request is recognizable and still has no effect."""
     demo = sale.demo
-    permissions = {entry["permission"]: entry for entry in json.loads(cli(demo.binary, "permissions --json")[1])}
+    permissions = {entry["permission"]: entry for entry in json.loads(cli(demo.binary, "admin permissions --json")[1])}
     paths = demo.public.request_ok("GET /openapi.json?audience=all")["paths"]
     operations = [(method.upper(), path, operation) for path, item in paths.items() for method, operation in item.items()]
     homes = {user["roles"][0]: (name, province) for province in ("00", "44") for name, user in demo.ready["users"][province].items()}
@@ -491,7 +500,7 @@ def test_tokens_are_restricted_revoked_and_rate_limited(sale):
 
 
 def test_clearing_command_finds_the_provinces_in_agreement(demo):
-    code, *output = cli(demo.binary, f"clearing --url {demo.operator.url}", MPSS_TOKEN=demo.tokens["nightly"], MPSS_CA=demo.ca)
+    code, *output = cli(demo.binary, f"finance clearing --url {demo.operator.url}", MPSS_TOKEN=demo.tokens["nightly"], MPSS_CA=demo.ca)
     expect(f"mpss clearing: {output}", (code, output[0].count("nets to zero")), (0, 3))
 
 
@@ -518,7 +527,7 @@ class Audit:
 
     def __init__(self, demo):
         self.demo = demo
-        keys = [self.mpss(f"audit key --config {demo.data}/{province}-1.toml")[1] for province in ("00", "11", "51")]
+        keys = [self.mpss(f"admin audit key --config {demo.data}/{province}-1.toml")[1] for province in ("00", "11", "51")]
         self.witnesses = " ".join(f"--witness {key}" for key in keys)
 
     def mpss(self, line):
@@ -526,14 +535,14 @@ class Audit:
         return cli(demo.binary, line, MPSS_URL=demo.operator.url, MPSS_TOKEN=demo.tokens["nightly"], MPSS_CA=demo.ca)
 
     def verify(self):
-        return self.mpss(f"audit verify {self.directory} {self.witnesses}")
+        return self.mpss(f"admin audit verify {self.directory} {self.witnesses}")
 
     def export(self):
         attempts = itertools.count()
 
         def cosigned():
             self.directory = Path(f"export-{next(attempts)}")
-            expect("mpss audit export", self.mpss(f"audit export {self.directory}")[::2], (0, ""))
+            expect("mpss admin audit export", self.mpss(f"admin audit export {self.directory}")[::2], (0, ""))
             # An export ends at the newest checkpoint, which may be older than the newest records.
             self.lines = (self.directory / "lines.jsonl").read_bytes().splitlines()
             kinds = {(record["action"], record["outcome"]) for record in map(json.loads, self.lines)}
@@ -562,7 +571,7 @@ def test_audit_export_is_canonical_masked_and_complete(audit):
     expect("records with an unmasked phone number", [line for line in audit.lines if b'"1892200' in line], [])
     seen = {(line["action"], line["outcome"]) for line in read}
     expect("missing kinds of record", RECORD_KINDS - seen, set())
-    code, output, _ = audit.mpss(f"audit export part --from {read[40]['at']} --to {read[50]['at']}")
+    code, output, _ = audit.mpss(f"admin audit export part --since {read[40]['at']} --until {read[50]['at']}")
     expect(f"a partial export: {output}", (code, "(numbers 1 to" in output), (0, False))
 
 

@@ -84,11 +84,11 @@ class Site:
         for code, hosts in (("44", self.hosts), ("51", {51: self.other})):
             for name, host in hosts.items():
                 self.processes[name].wait_for(f"{host} is ready", ListenerClient(f"https://{host}:{PUBLIC}", code, f"{code}/nodes/tls/{code}.pem").is_ready)
-            self.cli(f"join nation {code}.chain.pem --root {root} --config {code}/node-1.toml")
+            self.cli(f"ca join {code}.chain.pem --root {root} --config {code}/node-1.toml")
         until("the nodes have the nation's certificates", TIMEOUT, lambda: all(node.is_ready() for node in self.operators.values()))
         self.webhook.trust(self.public.request_ok("GET /v1/keys")["keys"])
         self.staff = Staff(mpss, "44", self.operators[1], self.public)
-        self.monitor = self.cli("token create prometheus --role monitor", **self.staff.wei)[0]
+        self.monitor = self.cli("admin token create prometheus --role monitor", **self.staff.wei)[0]
         self.console = Console(self, self.staff.console("fang", "operator"))
         self.prometheus = Prometheus(stack, self.tools, [f"{host}:{METRICS}" for host in self.hosts.values()], CA, self.monitor)
 
@@ -203,7 +203,7 @@ def ismp_down(site):
 def province_cut_off(site):
     site.stop(51)
     # The audit log grows, and requests are forwarded to 51.
-    site.cli("token create audited --role monitor", **site.staff.wei)
+    site.cli("admin token create audited --role monitor", **site.staff.wei)
     forward = lambda: site.post_once("/v1/accounts/A20260101120000000-51-00001/freeze", {"payment_password": PASSWORD})
     yield {"province_unreachable/province:51": "major", "audit_not_witnessed/province:51": "major"}, forward
     site.start(51)
@@ -291,10 +291,10 @@ def test_metrics_follow_the_conventions_of_prometheus(site):
 
 
 def test_test_alarm_is_delivered(site):
-    expect("the command", site.cli("alarm test", **site.staff.wei)[0], "raised, and sent by snmp and webhook")
+    expect("the command", site.cli("node test-alarm", **site.staff.wei)[0], "raised, and sent by snmp and webhook")
     (event,) = (event for key, event in site.webhook.last.copy().items() if key.startswith("44/test/"))
     expect("the link", event["alarm"]["runbook_url"], f"{CONSOLE}/alarms/runbooks/test")
-    expect("the runbook", "mpss alarm test" in site.operators[1].request_ok("GET /alarms/runbooks/test"), True)
+    expect("the runbook", "mpss node test-alarm" in site.operators[1].request_ok("GET /alarms/runbooks/test"), True)
 
 
 @pytest.mark.parametrize(
@@ -327,7 +327,7 @@ def trade(site):
     """Returns a function that causes a sample of every metric that the dashboards show."""
     site.staff.open_account("18922000004", cash="100.00")
     site.staff.open_account("18922000005", "communication")
-    site.cli("alarm test", **site.staff.wei)
+    site.cli("node test-alarm", **site.staff.wei)
     return lambda: (site.order("18922000004", "virtual"), site.order("18922000005", "communication"))
 
 

@@ -93,23 +93,23 @@ operator = { name = "岭南支付", hotline = →false }
 def test_check_names_line_and_column_of_ten_planted_errors(mpss):
     Path("planted.toml").write_text(PLANTED.replace("→", ""))
     expected = [f"planted.toml:{number}:{line.index('→') + 1}:" for number, line in enumerate(PLANTED.splitlines(), 1) if "→" in line]
-    code, output, summary = cli(mpss, "policy check planted.toml")
+    code, output, summary = cli(mpss, "admin policy check planted.toml")
     print(f"\n{output}\n{summary}")
     expect("the positions", [line.split()[0] for line in output.splitlines()], expected)
     expect("the exit code and the number of errors", (code, len(expected), summary.endswith("planted.toml: 10")), (1, 10, True))
 
     Path("corrected.toml").write_text("\n".join(line for line in PLANTED.splitlines() if "→" not in line and "sign_daily" not in line))
-    expect("the file without those lines", cli(mpss, "policy check corrected.toml")[:2], (0, "corrected.toml is valid; keys: 1"))
+    expect("the file without those lines", cli(mpss, "admin policy check corrected.toml")[:2], (0, "corrected.toml is valid; keys: 1"))
 
 
 def active_policy(site):
     """Returns the exported file, and its values by key as tomllib reads them."""
-    text = site.as_operator("policy show")[0]
+    text = site.as_operator("admin policy show")[0]
     return text, dotted(tomllib.loads(text))
 
 
 def changes_in(output):
-    """Returns the old and the new value of each key that `mpss policy diff` lists."""
+    """Returns the old and the new value of each key that `mpss admin policy diff` lists."""
     value = lambda text: tomllib.loads(f"value = {text}")["value"]
     return {key: (value(old), value(new)) for key, old, new in re.findall(r"^([\w.]+): (.*) -> (.*)$", output, re.MULTILINE)}
 
@@ -121,10 +121,10 @@ Activation = collections.namedtuple("Activation", "exported before shipped liste
 def activation(unregulated):
     """Applies `payment-institution` with a checker, and records what the commands print."""
     site, (exported, before) = unregulated, active_policy(unregulated)
-    shipped = site.as_operator("policy show --shipped payment-institution")[0]
+    shipped = site.as_operator("admin policy show --shipped payment-institution")[0]
     Path("institution.toml").write_text(shipped)
-    listed = changes_in(site.as_operator("policy diff institution.toml")[0])
-    approval = site.as_operator("policy apply institution.toml")[1].split()[0]
+    listed = changes_in(site.as_operator("admin policy diff institution.toml")[0])
+    approval = site.as_operator("admin policy apply institution.toml")[1].split()[0]
     while_pending = active_policy(site)[1]
     site.staff.approve(site.finance, approval)
     return Activation(exported, before, dotted(tomllib.loads(shipped)), listed, while_pending, active_policy(site)[1])
@@ -147,21 +147,21 @@ def test_apply_makes_the_changes_that_diff_lists_once_a_checker_approves(activat
 def test_exported_file_changes_nothing_and_an_outdated_one_is_refused(site, activation):
     text, values = active_policy(site)
     Path("current.toml").write_text(text)
-    expect("the difference", site.as_operator("policy diff current.toml")[0], f"changes from version {values['version']}: 0")
-    expect("applying it", site.as_operator("policy apply current.toml")[0], "nothing to change")
+    expect("the difference", site.as_operator("admin policy diff current.toml")[0], f"changes from version {values['version']}: 0")
+    expect("applying it", site.as_operator("admin policy apply current.toml")[0], "nothing to change")
     Path("outdated.toml").write_text(activation.exported)
-    code, _, error = cli(site.mpss, "policy apply outdated.toml", **site.staff.wei)
+    code, _, error = cli(site.mpss, "admin policy apply outdated.toml", **site.staff.wei)
     expect(f"applying the first export: {error}", (code != 0, "may undo newer changes" in error, "awaits approval" in error), (True, True, False))
 
 
 def test_scheduled_change_is_shown_and_can_be_cancelled(site):
     before = active_policy(site)
     site.apply_policy("later.toml", 'step_up.sms_above = "500.00"', "--active-from 2027-01-01T00:00:00+08:00")
-    text, scheduled = site.as_operator("policy show")
+    text, scheduled = site.as_operator("admin policy show")
     expect(f"the active file, and the notice: {scheduled}", (text, 'step_up.sms_above = "500.00"' in scheduled), (before[0], True))
     number = re.match(r"change (\d+) is scheduled for 2026-12-31T16:00", scheduled)[1]
-    site.approved(f"policy cancel {number}")
-    expect("after the cancellation", site.as_operator("policy show"), [before[0], ""])
+    site.approved(f"admin policy cancel {number}")
+    expect("after the cancellation", site.as_operator("admin policy show"), [before[0], ""])
 
 
 # --- Step-up authentication (7.2) ---------------------------------------------------------------------------
@@ -487,12 +487,12 @@ def case(site, suspect):
 def test_backtest_shows_what_a_lower_threshold_would_have_found_and_changes_nothing(site, suspect, case):
     [twice] = Customer(site, "anonymous", "900.00").lines
     twice.buy("190.00"), twice.buy("190.00")
-    policy, days = active_policy(site), f"--from {FIRST_DAY} --to {FIRST_DAY}"
+    policy, days = active_policy(site), f"--first-day {FIRST_DAY} --last-day {FIRST_DAY}"
 
     def backtest(debits):
         """Returns the status of the real case by the last digits of each subject's numbers, and the pattern's counts."""
         Path("stricter.toml").write_text(f"[risk.structuring]\ndebits = {debits}\n")
-        output = site.staff.cli(f"risk backtest stricter.toml {days}", **site.officer)[0]
+        output = site.staff.cli(f"admin risk backtest stricter.toml {days}", **site.officer)[0]
         print(f"\n{output}")
         rows = re.findall(r"structuring +((?:189\*{4}\d{4} +)+)(\w+) +The customer paid", output)
         found = {tuple(sorted(re.findall(r"\*(\d{4})", numbers))): status for numbers, status in rows}

@@ -223,7 +223,7 @@ def test_each_bill_is_credited_once_and_the_same_file_changes_nothing(site, answ
 @pytest.fixture(scope="module")
 def portal(site, browser, answered, credited):
     """The start page of a new administrator, who has accepted the invitation and signed in."""
-    link, approver_code = site.staff.approved(f"user add mei --role {answered.role}", site.staff.an)
+    link, approver_code = site.staff.approved(f"admin user add mei --role {answered.role}", site.staff.an)
     browser.open(site.staff.operator.url + link[link.index("/operator") :])
     browser.screenshot("invitation")
     secret = browser.attribute("[name=totp]", "value")

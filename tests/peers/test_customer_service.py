@@ -114,10 +114,9 @@ class Site:
         self.desk.submit("main form[action='/search']", **{"for": number})
 
     def operate(self, operation, **fields):
-        """Submits a form of the subscriber's page."""
-        form = f"form[action='/operations/{operation}']"
-        self.desk.expand(form)
-        self.desk.submit(form, **fields)
+        """Opens a task from the subscriber's page, and submits it."""
+        self.desk.open(self.desk.attribute(f"a[href^='/tasks/{operation}?']", "href"))
+        self.desk.submit(f"form[action='/tasks/{operation}']", **fields)
 
     def add_text(self, action, text):
         """Submits the main form of a work order's page."""
@@ -192,9 +191,9 @@ def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
 
     def answer_questions(method, **fields):
         site.look_up(number)
-        expect("the forms for a reset before the check", desk.find("form[action='/operations/reset_password']"), [])
-        form = "form[action='/operations/check_identity']"
-        desk.expand(form)
+        expect("the forms for a reset before the check", desk.find("a[href^='/tasks/reset_password']"), [])
+        desk.open(desk.attribute("a[href^='/tasks/check_identity']", "href"))
+        form = "form[action='/tasks/check_identity']"
         desk.set_date(f"{form} [name=opening_month]", f"{MONDAY:%Y-%m}")
         desk.set_date(f"{form} [name='last_top_up.day']", str(MONDAY))
         desk.choose(f"{form} [name='last_top_up.method']", method)
@@ -203,7 +202,7 @@ def test_password_reset_by_both_lines_shows_no_secret_to_staff(site):
 
     def read_as_agent():
         site.look_up(number)
-        for page in [desk.attribute(link, "href") for link in ("a[href^='/service/work-orders/K']", "a[href*='/list_sms']")]:
+        for page in [desk.attribute(link, "href") for link in ("a[href^='/service/work-orders/K']", "a[href^='/service/accounts/']")]:
             desk.open(page)
 
     answer_questions("bank_card")
@@ -339,9 +338,9 @@ def test_pages_fit_the_screen_are_accessible_and_have_no_script(request, site, f
 def test_policy_that_the_platform_publishes_reaches_each_province_once_a_checker_approves(site):
     platform, line = site.platform, 'sign_daily = "654.00"'
     # A province lists the value as a scheduled change until its notice period ends.
-    has_line = lambda staff: "654.00" in "".join(staff.cli("policy show", **staff.wei))
+    has_line = lambda staff: "654.00" in "".join(staff.cli("admin policy show", **staff.wei))
     Path("national.toml").write_text(f"[tills]\n{line}\n")
-    approval = platform.cli("policy apply national.toml --publish", **platform.wei)[1].split()[0]
+    approval = platform.cli("admin policy apply national.toml --publish", **platform.wei)[1].split()[0]
     expect("the change before the approval", [has_line(staff) for staff in site.nation.staff.values()], [False] * 3)
     expect("the approval", platform.approve(platform.add_user("cai", "finance"), approval)["status"], "done")
     for code, staff in site.nation.staff.items():

@@ -58,12 +58,12 @@ class Site:
         self.clients[METRICS] = [ListenerClient(f"http://{self.nation.host('44', number)}:{METRICS}", "44", None) for number in (1, 2, 3)]
         for name, role in (("cai", "finance"), ("qian", "finance"), ("chen", "service_2"), ("mei", "service_2")):
             staff.add_user(name, role)
-        self.monitor = staff.cli("token create prometheus --role monitor", **staff.wei)[0]
+        self.monitor = staff.cli("admin token create prometheus --role monitor", **staff.wei)[0]
         terms = AGREEMENT | {"counterparty": "ocs", "valid_from": str(DAY), "differences_max_ppm": 1_000_000}
         staff.approve(staff.user("qian"), self.request("PUT /v1/agreements/ocs", "cai", terms).body["approval_id"])
         self.checklists = [self.checklist()]
         Path("policy.toml").write_text('[rails]\nphone_bill = "ocs"\n')
-        staff.approve(staff.user("cai"), staff.cli("policy apply policy.toml", **staff.wei)[1].split()[0])
+        staff.approve(staff.user("cai"), staff.cli("admin policy apply policy.toml", **staff.wei)[1].split()[0])
         self.checklists.append(self.checklist())
         self.sp = staff.add_sp("shop", json_server(accept_orders))
         self.product, self.app = staff.add_product(self.sp, yuan(PRICE_FEN)), staff.app

@@ -17,7 +17,7 @@ from support.secure_demo import PASSWORD, ListenerClient, PageClient, one_time_c
 from support.tls_nation import HTTP_SETTINGS, SETTINGS
 
 CA, BUYER, STRANGER = "gd/ca.pem", "18922000001", "18922000002"
-USERS = "--user an=security,reviewer --user bao=security --user mei=operator,reviewer"
+USERS = "--user an=security,reviewer --user bao=security --user cai=finance --user mei=operator,reviewer"
 
 
 class Province:
@@ -82,7 +82,7 @@ class Province:
         pages.go(link[link.index("/operator") :].strip())
         code = one_time_code(pages.hidden["totp"], 1)
         pages.go("/operator/enrol", name=name, password=STAFF_PASSWORD, password_again=STAFF_PASSWORD, code=code)
-        exports, _ = self.run(f"login {self.operator.url} --province 44 --name {name} --ca {CA}", stdin=f"{STAFF_PASSWORD}\n{code}\n")
+        exports, _ = self.run(f"login --url {self.operator.url} --province 44 --name {name} --ca {CA}", stdin=f"{STAFF_PASSWORD}\n{code}\n")
         return dict(word.split("=", 1) for word in shlex.split(exports)[1:])
 
     def sms_code(self, number):
@@ -102,7 +102,7 @@ def province(mpss, request):
 def test_commands_make_a_first_sale_and_their_repetition_changes_nothing(province):
     an, mei, run, result = province.an, province.mei, province.run, province.result
 
-    add_sp = f'sp add "Tea House" --webhook-url {province.webhook_url}'
+    add_sp = f'sales sp add "Tea House" --webhook-url {province.webhook_url}'
     request = result(add_sp, mei)["approval_id"]
     expect("the pending requests", [row["approval_id"] for row in result("approval list", an)["approvals"]], [request])
     expect("the checker sees the URL", province.webhook_url in run(f"approval show {request}", an)[0], True)
@@ -111,15 +111,15 @@ def test_commands_make_a_first_sale_and_their_repetition_changes_nothing(provinc
     expect("the repetition waited for the first request", sp["approval_id"], request)
     expect("the SP after a third run", result(f"{add_sp} --wait", mei)["sp"]["sp_id"], sp["sp"]["sp_id"])
 
-    add_product = 'product add Tea --sp "Tea House" --price 3.5 --publish'
+    add_product = 'sales product add Tea --sp "Tea House" --price 3.5 --publish'
     province.decided(add_product, mei, an)
     run(add_product, mei)
-    (product,) = result("product list", mei)["products"]
+    (product,) = result("sales product list", mei)["products"]
     expect("the product", (product["status"], product["price"]), ("published", "3.50"))
 
-    Path("counter.token").write_text(province.decided("token channel counter --daily-limit 1000.00", mei, an))
-    counter = f"--channel {province.public.url} --token-file counter.token"
-    top_up = f"account top-up {BUYER} 20.00 {counter}"
+    Path("counter.token").write_text(province.decided("admin token channel counter --daily-limit 1000.00", mei, an))
+    counter = f"--public-url {province.public.url} --token-file counter.token"
+    top_up = f"sales account top-up {BUYER} 20.00 {counter}"
     expect("a number without a wallet", "account_not_found" in run(top_up, mei, code=1)[1], True)
 
     browser = PageClient(province.portal)
@@ -133,26 +133,59 @@ def test_commands_make_a_first_sale_and_their_repetition_changes_nothing(provinc
     browser.go(f"/products/{product['product_id']}/buy", account_kind="virtual", quantity="1", how="password", payment_password=PASSWORD)
     expect("the balance after two top-ups and a purchase", province.balance(BUYER), "36.50")
 
-    buy = f"account buy {BUYER} Tea --wait {counter}"
+    buy = f"sales account buy {BUYER} Tea --wait {counter}"
     order = result(buy, mei, f"{PASSWORD}\n")["order"]
     expect("the order", order["status"], "delivered")
     expect("a repeated purchase", f"nothing was bought: order {order['order_id']}" in run(buy, mei, f"{PASSWORD}\n", code=1)[1], True)
     expect("the balance after another purchase", province.balance(BUYER), "33.00")
 
-    opening = f"account open {STRANGER} {counter}"
+    opening = f"sales account open {STRANGER} {counter}"
     expect("without the code", "--sms-code" in run(opening, mei, f"{PASSWORD}\n", code=1)[1], True)
     expect("with the code", result(f"{opening} --sms-code {province.sms_code(STRANGER)}", mei, f"{PASSWORD}\n")["account"]["status"], "active")
 
-    expect("the suspension", result('sp suspend "Tea House"', mei)["sp"]["status"], "suspended")
-    province.decided('sp resume "Tea House"', an, mei, "reject --reason 'not yet'", code=1)
-    expect("the withdrawal", result("product withdraw Tea", mei)["product"]["status"], "withdrawn")
+    expect("the suspension", result('sales sp suspend "Tea House"', mei)["sp"]["status"], "suspended")
+    province.decided('sales sp resume "Tea House"', an, mei, "reject --reason 'not yet'", code=1)
+    expect("the withdrawal", result("sales product withdraw Tea", mei)["product"]["status"], "withdrawn")
 
 
 def test_initial_users_renew_the_monitoring_token_without_an_alarm(province):
-    (token,) = [row for row in province.result("token list", province.an)["tokens"] if row["name"] == "prometheus"]
+    (token,) = [row for row in province.result("admin token list", province.an)["tokens"] if row["name"] == "prometheus"]
     expect("the initial token", (token["roles"], token["maker"]), (["monitor"], None))
-    renewed = province.run("token create prometheus --role monitor --days 365", province.mei)[0].strip()
+    renewed = province.run("admin token create prometheus --role monitor --days 365", province.mei)[0].strip()
     expect("the new and the old token", [province.reads_status(token) for token in (renewed, province.monitor)], [True, False])
 
     expect("an alarm", any("user_recovered" in node.log.read_text() for node in province.nodes), False)
-    expect("a further officer from a node", "user_not_found" in province.run("user first eve --config gd/nodes/node-1.toml", code=1)[1], True)
+    expect("a further officer from a node", "user_not_found" in province.run("admin user recover eve --config gd/nodes/node-1.toml", code=1)[1], True)
+
+
+def test_api_command_changes_one_value_after_approval_and_its_repetition_changes_nothing(province):
+    mei, run, result = province.mei, province.run, province.result
+    cai = province.enrol("cai", Path("gd/invitations/cai.txt").read_text())
+    read = lambda: json.loads(run("api call get_award_policy", mei)[0])
+
+    expect("a search", "set_award_policy" in [row["operation"] for row in result("api list award policy", mei)["operations"]], True)
+    expect("the checkers", "finance" in result("api describe set_award_policy", mei)["operation"]["checkers"], True)
+    before, change = read(), "api call set_award_policy tax_ppm=15% --reason 税率调整"
+    expect("the preview", result(f"{change} --check", mei)["changes"], [["tax_ppm", str(before["tax_ppm"]), "150000"]])
+    expect("requests after the preview", result("approval list", cai)["approvals"], [])
+
+    _, notice = run(change, mei)
+    approval, repetition = re.search(r"(\S+) awaits approval", notice)[1], re.search(r"repeat the command with (.*)", notice)[1]
+    expect("the policy before the approval", read(), before)
+    pending = result(f"{change} {repetition}", mei)
+    expect("a repetition before the approval", (pending["approval_id"], pending["awaits_approval"]), (approval, True))
+    expect("the checker's reason", result(f"approval show {approval}", cai)["approval"]["reason"], "税率调整")
+    run(f"approval approve {approval}", cai)
+    expect("a repetition after the approval", result(f"{change} {repetition} --wait", mei)["awaits_approval"], False)
+    expect("the policy", read(), before | {"tax_ppm": 150000, "version": before["version"] + 1})
+    expect("the same values again", "nothing was sent" in run(change, mei)[0], True)
+
+    Path("monitor.token").write_text(province.run("admin token create viewer --role monitor", mei)[0])
+    monitor = f"--url {province.operator.url} --ca {CA} --token-file monitor.token"
+    expect("a write without the permission", "not_permitted" in run(f"api call start_scrub {monitor}", code=1)[1], True)
+    other = json.loads(run(f"api call get_resources node=2 span=day {monitor}")[0])
+    expect("the history of another node", (other["node"], len(other["periods"])), (2, 48))
+    expect("its memory", 0 < other["latest"]["memory_bytes"] < other["latest"]["memory_limit_bytes"], True)
+    expect("its disk", 0 < other["latest"]["disk_bytes"] <= other["latest"]["disk_limit_bytes"], True)
+    cpu_ms = lambda: sum(period["used"]["cpu_ms"] for period in result("api call get_resources node=2", mei)["response"]["periods"])
+    until("it has measured CPU time", TIMEOUT, cpu_ms)

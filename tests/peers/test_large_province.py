@@ -49,8 +49,8 @@ class LargeProvince(Province):
         super().__init__(mpss, stack, settings, is_single=is_single)
         self.seconds_max, self.sample = 3 * TIMEOUT + wave.subscribers // 2_000, min(20_000, max(500, wave.subscribers // 100))
         # Tokens outlast a session.
-        self.token = self.cli("token create import --role operator", **self.staff.wei)
-        self.finance = self.cli("token create books --role finance", **self.staff.add_user("cai", "finance"))
+        self.token = self.cli("admin token create import --role operator", **self.staff.wei)
+        self.finance = self.cli("admin token create books --role finance", **self.staff.add_user("cai", "finance"))
         # The product and the channel are set up while the sessions last.
         assert self.product and self.staff.app
         self.buyers = self.add_subscribers(BUYERS)
@@ -104,7 +104,7 @@ class LargeProvince(Province):
     def import_wave(self, meanwhile=lambda percent: None):
         """Imports the files with one command. Calls `meanwhile` when 10, 50 and 85 % of the pages are applied."""
         subscribers, peak_bytes, started = self.wave.subscribers, 0, time.monotonic()
-        command = self.run(["import", "--wait", self.wave.directory, "--result", "result.csv"], "import.log")
+        command = self.run(["data", "import", "--wait", self.wave.directory, "--result", "result.csv"], "import.log")
         manifest = tomllib.loads((self.wave.directory / "manifest.toml").read_text())
 
         def has_logged(text):

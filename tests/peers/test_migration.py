@@ -1,4 +1,4 @@
-"""`mpss import` and `mpss export` with production settings. PostgreSQL writes the old system's files, with hashes from
+"""`mpss data import` and `mpss data export` with production settings. PostgreSQL writes the old system's files, with hashes from
 pgcrypto, and DuckDB compares them with the export. The tests share one migration, and run in order."""
 
 import contextlib
@@ -72,7 +72,7 @@ class Migration:
 
     def __init__(self, mpss, stack, subscribers):
         self.mpss, self.subscribers, self.old = mpss, subscribers, Path("old")
-        # The peak resident memory of `mpss import`.
+        # The peak resident memory of `mpss data import`.
         self.import_mib = 0
         self.old.mkdir()
         write_with_postgresql(self.old, subscribers)
@@ -141,7 +141,7 @@ def test_check_lists_every_error_and_quotes_no_cell(migration):
         subscribers.csv:6:msisdn:subscriber_exists subscribers.csv:7:msisdn:not_home subscribers.csv:8:msisdn:no_account
         subscribers.csv:8:msisdn:not_home"""
     for options in (["--check"], []):
-        code, result = migration.run("import", wave, *options)
+        code, result = migration.run("data", "import", wave, *options)
         found = sorted("{file}:{line}:{column}:{code}".format(**error) for error in result["errors"])
         expect("the errors", (code, found), (1, expected.split()))
         expect("quoted cells", [secret for secret in secrets if secret in json.dumps(result, ensure_ascii=False)], [])
@@ -151,19 +151,19 @@ def test_check_lists_every_error_and_quotes_no_cell(migration):
 def test_import_survives_two_killed_leaders_and_its_own_end(migration):
     site, totals = migration.site, migration.totals
     started = time.monotonic()
-    finance, security = migration.run_ok("import", migration.old)["approval_ids"]
+    finance, security = migration.run_ok("data", "import", migration.old)["approval_ids"]
     print(f"\nchecked {migration.subscribers} subscribers in {time.monotonic() - started:.0f} s")
     shown = {change["field"]: change["after"] for change in migration.approve(finance)["changes"]}
     expect("the checker's totals", (shown["subscribers"], shown["wallets"]), (str(totals["subscribers"][0]), yuan(totals["accounts"][1])))
     expect("the checker's hash", shown["sha256.sps.csv"], hashlib.sha256((migration.old / "sps.csv").read_bytes()).hexdigest())
-    expect("the checker's own figures", migration.run_ok("import", "--totals", migration.old)["totals"], shown)
-    expect("the requests after one approval", migration.run_ok("import", migration.old)["approval_ids"], [security])
+    expect("the checker's own figures", migration.run_ok("data", "import", "--totals", migration.old)["totals"], shown)
+    expect("the requests after one approval", migration.run_ok("data", "import", migration.old)["approval_ids"], [security])
     expect("the ledger before the second approval", migration.debit("migration"), 0)
     migration.approve(security)
 
     # The command writes its results into a pipe, so it gets only as far as the test has read.
     os.mkfifo("paced.partial")
-    with Process([migration.mpss, "import", migration.old, "--result", "paced.csv"], "import.log", migration.environment), open("paced.partial") as results:
+    with Process([migration.mpss, "data", "import", migration.old, "--result", "paced.csv"], "import.log", migration.environment), open("paced.partial") as results:
         for _ in range(2):
             expect("the results", sum(1 for _ in zip(range(totals["accounts"][0] // 4), results)), totals["accounts"][0] // 4)
             site.kill(site.leader())
@@ -173,7 +173,7 @@ def test_import_survives_two_killed_leaders_and_its_own_end(migration):
     assert 0 < interrupted["processed"] < interrupted["pages"]
 
     started = time.monotonic()
-    done = migration.run_ok("import", migration.old)["import"]
+    done = migration.run_ok("data", "import", migration.old)["import"]
     print(f"continued at page {interrupted['processed']} of {interrupted['pages']}, and finished in {time.monotonic() - started:.0f} s, within {migration.import_mib} MiB")
     assert migration.import_mib < 256
     expect("the import", (done["status"], done["applied"]), ("finished", done["total"]))
@@ -196,7 +196,7 @@ def test_no_blob_or_log_has_a_hash_a_name_or_an_id_number(migration):
 def test_export_has_no_difference_from_the_source(migration):
     migration.run_ok("backup", "now")
     backup = next(Path("backups").glob("44-1-*"))
-    migration.run_ok("export", "--from", backup, "--config", "44/node-1.toml", "out")
+    migration.run_ok("data", "export", "--from", backup, "--config", "44/node-1.toml", "out")
     Path("subscribers-utf8.csv").write_text((migration.old / "subscribers.csv").read_text("gb18030"))
     table = lambda path: f"read_csv('{path}', all_varchar = true)"
     mapped = lambda name: f"{table(f'old/{name}.csv')} JOIN {table('old/result.csv')} USING (legacy_id)"
@@ -218,7 +218,7 @@ def test_export_has_no_difference_from_the_source(migration):
         expect(f"the differences in {name}", duckdb.sql(f"SELECT {source} EXCEPT ALL SELECT {export} LIMIT 3").fetchall(), [])
     # The export is itself a valid import, but for the subscribers who are already here.
     if migration.subscribers <= 5_000:
-        _, result = migration.run("import", "--check", "out")
+        _, result = migration.run("data", "import", "--check", "out")
         expect("the errors of the export", ({error["code"] for error in result["errors"]}, re.findall(r": (\d+);", result["summary"])), ({"subscriber_exists"}, ["5001"]))
 
 
@@ -245,11 +245,11 @@ def test_overlapping_wave_credits_only_new_rows_and_merges_nothing(migration):
     rows = [("v1", migration.credentials[1]["msisdn"], 1001), ("late", "18922009997", 20), ("new", "18922009998", 300)]
     subscribers = "msisdn,tier\n" + "".join(f"{msisdn},basic\n" for _, msisdn, _ in rows)
     wave = small_wave("second", subscribers, ACCOUNTS_HEADER + "".join(f"{row[0]},{row[1]},virtual,active,{row[2]},2020-01-01\n" for row in rows), 1321)
-    (approval,) = migration.run_ok("import", wave)["approval_ids"]
+    (approval,) = migration.run_ok("data", "import", wave)["approval_ids"]
     migration.staff.open_account("18922009997")
     migration.approve(approval)
     for _ in range(2):
-        done = migration.run_ok("import", wave)["import"]
+        done = migration.run_ok("data", "import", wave)["import"]
         expect("the applied and the skipped", (done["applied"]["wallets"], done["skipped"]["wallets"], migration.debit("migration") - before), ("3.00", "10.21", 300))
         results = [row["result"] for row in csv.DictReader((wave / "result.csv").read_text().splitlines())]
         expect("the results", results, ["already_imported", "subscriber_exists", "applied"])
@@ -272,12 +272,12 @@ def test_export_of_the_guide_has_the_state_at_its_time(migration):
 def test_waiting_import_follows_its_checker_and_a_cancelled_one_applies_nothing(migration):
     site, before = migration.site, migration.debit("migration")
     wave = small_wave("third", "msisdn,tier\n18922009996,basic\n", ACCOUNTS_HEADER + "third,18922009996,virtual,active,7,2020-01-01\n", 7)
-    migration.approve(*migration.run_ok("import", wave)["approval_ids"])
-    expect("the cancellation", migration.run_ok("import", "--cancel")["summary"], "import 3 is cancelled; the rows that were applied remain")
-    expect("its repetition", migration.run_ok("import", "--cancel")["summary"], "no import is running")
+    migration.approve(*migration.run_ok("data", "import", wave)["approval_ids"])
+    expect("the cancellation", migration.run_ok("data", "import", "--cancel")["summary"], "import 3 is cancelled; the rows that were applied remain")
+    expect("its repetition", migration.run_ok("data", "import", "--cancel")["summary"], "no import is running")
     expect("the import", (migration.progress()["status"], migration.debit("migration")), ("cancelled", before))
     for is_approved, code, credited in [(False, 1, 0), (True, 0, 7)]:
-        with Process([migration.mpss, "import", "--wait", wave], "wait.log", migration.environment) as waiting:
+        with Process([migration.mpss, "data", "import", "--wait", wave], "wait.log", migration.environment) as waiting:
             (request,) = waiting.wait_for("the request", lambda: site.nodes.request_ok("GET /v1/approvals", site.operator))
             decision = {"approved": is_approved, "reason": "compared with the report"}
             migration.staff.request_as(migration.staff.user("qian"), f"POST /v1/approvals/{request['approval_id']}/decision", decision)

@@ -243,8 +243,8 @@ def sms(site, buyer, seller):
 
 
 def voice(site, buyer, seller):
-    gateway = f"--node {site.nation.client(HOME, 1, PARTNERS).url} --config {HOME}/node-1.toml"
-    print(*site.nation.cli(f"simulate voice {gateway} --from {buyer.msisdn} 2 5 {site.product(seller).code} 9 {PASSWORD}"))
+    gateway = f"--node-url {site.nation.client(HOME, 1, PARTNERS).url} --config {HOME}/node-1.toml"
+    print(*site.nation.cli(f"simulate voice {gateway} --msisdn {buyer.msisdn} 2 5 {site.product(seller).code} 9 {PASSWORD}"))
 
 
 @pytest.mark.parametrize(("channel", "seller"), [*itertools.product([api, batch, portal, bill, sms, voice], [AWAY, PLATFORM]), (sign, AWAY)])
@@ -379,7 +379,7 @@ def test_person_on_the_national_blocklist_buys_nowhere_until_the_platform_remove
 def test_restrictive_policy_is_announced_and_a_province_that_declines_it_differs(site, buyer):
     table = "accounts.limits.virtual.anonymous"
     Path("national.toml").write_text(f'[{table}]\nper_payment = "1.00"\n')
-    site.approved(PLATFORM, "policy apply national.toml --publish", "finance")
+    site.approved(PLATFORM, "admin policy apply national.toml --publish", "finance")
     site.wait_for_publications()
     for code in (AWAY, HOME):
         [change] = site.read(code, "/v1/policy-file")["scheduled"]
@@ -387,7 +387,7 @@ def test_restrictive_policy_is_announced_and_a_province_that_declines_it_differs
         site.wait_for_alarm(code, "policy_announced", [f"policy-change:{change['number']}"])
     buyer.buy(site.product(AWAY))
 
-    site.approved(HOME, f"policy cancel {change['number']}", "finance")
+    site.approved(HOME, f"admin policy cancel {change['number']}", "finance")
     site.wait_for_alarm(HOME, "policy_announced", [])
     site.wait_for_alarm(PLATFORM, "policy_differs", [f"province:{HOME}"])
     differing = {code: group["differing_keys"] for code, group in site.groups().items()}
@@ -411,11 +411,11 @@ def test_port_file_is_refused_at_a_malformed_line_and_applied_once_corrected(sit
     ports = {"13902200002": "china-telecom", buyer.msisdn: "china-mobile", f"{BLOCKS[AWAY]}9999": "china-mobile"}
     text = "msisdn,operator,date\n" + "".join(f"{msisdn},{operator},{FIRST_DAY}\n" for msisdn, operator in ports.items())
     Path("ports.csv").write_text(text + f"139,china-telecom,{FIRST_DAY}\n")
-    code, _, error = site.run(HOME, "numbers port ports.csv")
+    code, _, error = site.run(HOME, "admin numbers port ports.csv")
     expect(f"the exit code, and the line's number in {error!r}", (code, "line 5" in error), (1, True))
 
     Path("ports.csv").write_text(text)
-    site.approved(HOME, "numbers port ports.csv", "operator")
+    site.approved(HOME, "admin numbers port ports.csv", "operator")
     [file] = until("the file is applied", TIMEOUT, lambda: [file for file in site.read(HOME, "/v1/port-files")["files"] if file["processed"] == file["ports"]])
     expect("its lines, ports and leaving subscribers", (file["lines"], file["ports"], file["leaving_subscribers"]), (3, 2, 1))
     expect("the operators", [site.look_up(msisdn, "operator")[HOME] for msisdn in ports], ["china-telecom", "china-mobile", "china-telecom"])
@@ -425,12 +425,12 @@ def test_plan_installed_at_the_platform_moves_only_the_block_without_subscribers
     occupied, empty = 1892998, 1892999
     buyer = Subscriber(site, msisdn=f"{occupied}0001")
     moved = f"1892200,{occupied - 1},{HOME},china-telecom\n{occupied},{empty},{AWAY},"
-    Path("plan.csv").write_text(site.nation.cli("numbers shipped")[0].replace(f"1892200,{empty},{HOME},", moved) + "\n")
-    check = json.loads(site.run(PLATFORM, "numbers check plan.csv --json")[1])["check"]
+    Path("plan.csv").write_text(site.nation.cli("admin numbers shipped")[0].replace(f"1892200,{empty},{HOME},", moved) + "\n")
+    check = json.loads(site.run(PLATFORM, "admin numbers check plan.csv --json")[1])["check"]
     expect("the check", (check["changed_blocks"], check["kept_blocks"]), (2, [{"prefix": occupied, "province": HOME, "subscribers": 1}]))
-    expect("an installation in a province is refused", "published_by_platform" in site.run(HOME, "numbers install plan.csv")[2], True)
+    expect("an installation in a province is refused", "published_by_platform" in site.run(HOME, "admin numbers install plan.csv")[2], True)
 
-    site.approved(PLATFORM, "numbers install plan.csv", "operator")
+    site.approved(PLATFORM, "admin numbers install plan.csv", "operator")
     until("the empty block has moved in all groups", TIMEOUT, lambda: set(site.look_up(f"{empty}0001", "home_province").values()) == {AWAY})
     expect("the home of the other block", set(site.look_up(buyer.msisdn, "home_province").values()), {HOME})
     expect("the kept blocks", site.groups()[HOME]["blocks_kept"], 1)
@@ -447,7 +447,7 @@ def expect_failing(site, expected):
     site.wait_for_alarm(PLATFORM, "province_down", [f"province:{code}" for code in expected])
     until(f"the failing groups are {expected}", TIMEOUT, lambda: failing(site.groups().values()) == expected)
     expect("/v1/nation in a province", failing(site.groups(HOME).values()), expected)
-    for line in ("status", f"check nation --config {PLATFORM}/node-1.toml", f"check nation --config {HOME}/node-1.toml"):
+    for line in ("status", f"node check-nation --config {PLATFORM}/node-1.toml", f"node check-nation --config {HOME}/node-1.toml"):
         code, output, error = site.run(PLATFORM, f"{line} --json")
         expect(f"mpss {line}: {output}{error}", (code, failing(json.loads(output)["nation"]["groups"])), (1 if expected else 0, expected))
     metrics = ListenerClient(f"http://{site.nation.host(PLATFORM, 1)}:{METRICS}", PLATFORM, CA).request_ok("GET /metrics")

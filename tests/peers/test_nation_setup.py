@@ -37,7 +37,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
             node.kill()
 
     def wait_for_check_output(text):
-        until(f"mpss check nation: {text}", TIMEOUT, lambda: text in " ".join(cli(mpss, f"check nation {at['44']}")[1:]))
+        until(f"mpss node check-nation: {text}", TIMEOUT, lambda: text in " ".join(cli(mpss, f"node check-nation {at['44']}")[1:]))
 
     Path("passphrase").write_text("correct horse battery staple\n")
     run(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
@@ -46,7 +46,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
         run(f"init {code} --province {code} --port {port} --hosts {','.join(hosts[code])} --national {hosts['00'][0]} {options}")
         shutil.copy(f"{code}/nodes/tls/{code}.csr", ".")
     root = run(f"ca sign {' '.join(code + '.csr' for code in CODES)} {ROOT_OPTIONS}").split()[-1]
-    run(f"join nation 00.chain.pem --root {root} --config 00/nodes/node-1.toml")
+    run(f"ca join 00.chain.pem --root {root} --config 00/nodes/node-1.toml")
     for code in CODES:
         for number, node in enumerate(nodes[code], 1):
             node.install(mpss, f"{code}/nodes", f"--node {number} --no-check")
@@ -56,7 +56,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
         clients = [ListenerClient(f"https://{host}:{port}", code, f"{code}/ca.pem") for host in hosts[code]]
         until(f"province {code} is ready", TIMEOUT, lambda: all(client.is_ready() for client in clients))
         if code != "00":
-            expect("joined on one machine", "3 of 3 nodes" in run(f"join nation {code}.chain.pem --root {root} {at[code]}"), True)
+            expect("joined on one machine", "3 of 3 nodes" in run(f"ca join {code}.chain.pem --root {root} {at[code]}"), True)
         until(f"ca.pem of {code} verifies its nodes in the nation", TIMEOUT, clients[0].is_ready)
     wait_for_check_output("12 of 12 routes work")
 
@@ -73,7 +73,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     until("a channel certificate of the old CA works while both CAs are valid", TIMEOUT, channel.is_ready)
     run(rotate)
     expect("afterwards", channel.is_ready(), False)
-    expect("the CA of another machine", fingerprint in run(f"ca show --node https://{hosts['44'][2]}:{port + 5} {at['44']}"), True)
+    expect("the CA of another machine", fingerprint in run(f"ca show --url https://{hosts['44'][2]}:{port + 5} {at['44']}"), True)
     nodes["44"][1].install(mpss, "44/nodes", "--node 2 --no-check")
     updated = ListenerClient(channel.url, "44", f"etc-{hosts['44'][1]}/ca.pem")
     expect("a repeated installation keeps the new key, and updates ca.pem", fingerprint in run(f"ca show etc-{hosts['44'][1]}/ca.pem"), True)
@@ -81,7 +81,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
 
     new = Node("11", 4, f"{network}.100")
     new.install(mpss, f"etc-{hosts['11'][0]}", "--join")
-    join = f"join group --host {new.host} --replace 3 --data-dir new --config {new.config}"
+    join = f"node join --host {new.host} --replace 3 --data-dir new --config {new.config}"
     nodes["11"][2].process.kill()
     with ThreadPoolExecutor(1) as pool:
         joining = pool.submit(run, join)
@@ -93,7 +93,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
     for node, host in zip(nodes["51"], hosts["51"]):
         start(node, MPSS__LISTEN__PEER=f"{host}:{port + 7}")
     wait_for_check_output("12 of 12 routes work")
-    run(f"ca revoke 51 --since 2024-01-01T00:00:00Z {ROOT_OPTIONS}")
+    run(f"ca revoke --province 51 --since 2024-01-01T00:00:00Z {ROOT_OPTIONS}")
     run(f"ca crl import root/revoked.crl {at['00']}")
     nodes["00"][0].reload()
     wait_for_check_output("6 of 12 routes fail")

@@ -75,7 +75,7 @@ class Site:
         self.environment = start_s3(stack, self.guide)
         self.province = province = Province(mpss, stack, SETTINGS)
         self.accounts = province.add_subscribers(SUBSCRIBERS)
-        self.monitor = province.cli("token create storage --role operator", **province.staff.wei)
+        self.monitor = province.cli("admin token create storage --role operator", **province.staff.wei)
         (self.backup,) = Path("backup-1/mpss").absolute().iterdir()
         self.copy = f"{REMOTE}/{self.backup.name}"
         self.add_machine("gd1", 1)
@@ -118,7 +118,7 @@ class Site:
         self.run(SCRIPT, "download", REMOTE, "check", **environment)
         self.snapshots |= {path.name for path in Path("check").glob("*/snapshot-*")}
         # The export verifies the backup as `mpss backup verify` does.
-        purchases = SUBSCRIBERS * CASH_FEN - fen(self.province.on_node(1, "export --from check export")["wallets"])
+        purchases = SUBSCRIBERS * CASH_FEN - fen(self.province.on_node(1, "data export --from check export")["wallets"])
         assert purchases >= len(self.safe)
         return purchases
 
@@ -328,7 +328,7 @@ def test_province_lost_during_an_upload_is_restored_from_the_bucket(site):
 
     staff.operator, staff.public = province.listener(5, OPERATOR), province.listener(5, PUBLIC)
     for name in ("wei", "bao"):
-        staff.login(name, staff.enrol(name, province.cli(f"user recover {name} --config {province.config(5)}")))
+        staff.login(name, staff.enrol(name, province.cli(f"admin user recover {name} --config {province.config(5)}")))
     staff.approve(staff.bao, staff.request_as(staff.wei, "POST /v1/restore/opening", {"reason": "nothing to repeat"})["approval_id"])
 
     debited = debited_orders(staff.public, site.accounts)
@@ -368,7 +368,7 @@ def test_archive_in_a_mounted_bucket_is_read_back_without_a_repair(site):
         shutil.rmtree("lib-5/rclone")
         site.guide.follow(mount)
         start(5)
-        assert ", 0 repaired" in province.cli(f"verify --config {province.config(5)}")
+        assert ", 0 repaired" in province.cli(f"data verify --config {province.config(5)}")
         expect("the statements", debited_orders(province.staff.public, site.accounts), debited)
         expect("a repair", (first.exists(), "was repaired" in Path("node-5.log").read_text()), (False, False))
     finally:

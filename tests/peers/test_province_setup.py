@@ -1,4 +1,4 @@
-"""A new province, set up by `mpss init`, `mpss install` and the commands of docs/how-to/access.md."""
+"""A new province, set up by `mpss init`, `mpss node install` and the commands of docs/how-to/access.md."""
 
 import json
 import re
@@ -47,7 +47,7 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
         code = one_time_code(pages.hidden["totp"], 1)
         form = {"name": name, "password": PASSWORD, "password_again": PASSWORD, "code": code, "approver_code": approver_code}
         expect("enrolment", pages.go("/operator/enrol", **form).status, 200)
-        exports = run(f"login {listeners[0].url} --province 44 --name {name}", stdin=f"{PASSWORD}\n{code}\n")[0]
+        exports = run(f"login --url {listeners[0].url} --province 44 --name {name}", stdin=f"{PASSWORD}\n{code}\n")[0]
         return dict(word.split("=", 1) for word in shlex.split(exports)[1:])
 
     def approved(line, maker):
@@ -86,15 +86,15 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     expect("metrics without it", remote_metrics.request("GET /metrics").status, 401)
     until("each node writes a backup", TIMEOUT, lambda: len(list(Path("backups").glob("44-*"))) == 3)
 
-    wei = enrol("wei", *approved("user add wei --role operator", an))
-    channel = approved("token channel app", wei)[0]
+    wei = enrol("wei", *approved("admin user add wei --role operator", an))
+    channel = approved("admin token channel app", wei)[0]
 
     expect("plain HTTP", accepts_plain_http(f"http://{hosts[0]}:{port}"), False)
     run("status " + " ".join(f"--url {listener.url}" for listener in listeners), {"MPSS_TOKEN": monitor})
-    expect("the lists", ["prometheus" in run("token list", an)[0], "wei" in run("user list", an)[0]], [True, True])
-    expect("one node", "second_node_needed" in run(f"user recover an --config {nodes[0].config}", code=1)[1], True)
-    recovered = enrol("an", run(f"user recover an --config {nodes[1].config}")[0])
-    run("user list", an, code=1)
+    expect("the lists", ["prometheus" in run("admin token list", an)[0], "wei" in run("admin user list", an)[0]], [True, True])
+    expect("one node", "second_node_needed" in run(f"admin user recover an --config {nodes[0].config}", code=1)[1], True)
+    recovered = enrol("an", run(f"admin user recover an --config {nodes[1].config}")[0])
+    run("admin user list", an, code=1)
 
     processes.run("openssl", *"req -newkey rsa:2048 -nodes -keyout card.key -out card.csr -subj /CN=bao".split())
     run(f"ca user wei --request card.csr --config {nodes[0].config}")
@@ -104,8 +104,8 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     until("the node has restarted", TIMEOUT, ListenerClient(listeners[2].url, "44", CA, "card.pem").is_ready)
     expect("without a certificate", listeners[2].is_ready(), False)
     for name, password, code in (("wei", PASSWORD, 0), ("wei", "a wrong one", 1), ("bao", PASSWORD, 1)):
-        run(f"login {listeners[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
-    auditor = enrol("shen", *approved("user add shen --role auditor", recovered))["MPSS_TOKEN"]
+        run(f"login --url {listeners[2].url} --province 44 --name {name}", {"MPSS_CERTIFICATE": "card.pem"}, f"{password}\n\n", code)
+    auditor = enrol("shen", *approved("admin user add shen --role auditor", recovered))["MPSS_TOKEN"]
     expect("node starts in the audit log", any('"action":"node.start"' in line for line in listeners[0].request_ok("GET /v1/audit", auditor)["lines"]), True)
 
     expiry = install_server_certificate(30)
@@ -115,7 +115,7 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     opening = public.request("POST /v1/accounts", channel, {"msisdn": "18922000001", "kind": "virtual", "payment_password": "739164"})
     expect("the channel's first request", code_of(opening), (422, "sms_code_needed"))
     until("the expiry of server.pem is a metric", TIMEOUT, lambda: reported_expiry() == [expiry])
-    show = f"ca show --node {listeners[0].url} --config {nodes[0].config}"
+    show = f"ca show --url {listeners[0].url} --config {nodes[0].config}"
     expect("ca show lists server.pem", "pay, issued by" in run(show)[0], True)
     expiry = install_server_certificate(3)
     nodes[0].reload("a certificate in tls.dir expires soon")
@@ -125,7 +125,7 @@ def test_documented_commands_set_up_users_and_authentication(request, mpss):
     nodes[2].kill()
     shutil.rmtree("data-3")
     until("two nodes are ready", TIMEOUT, lambda: all(listener.is_ready() for listener in listeners[:2]))
-    join = f"join group --replace 3 --json --config {nodes[2].config}"
+    join = f"node join --replace 3 --json --config {nodes[2].config}"
     until("the node is renumbered", TIMEOUT, lambda: cli(mpss, f"{join} --prepare")[0] == 0)
     start(nodes[2])
     expect("the voters after a lost disk", json.loads(run(join)[0])["voters"], [1, 2, 4])

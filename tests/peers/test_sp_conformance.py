@@ -1,4 +1,4 @@
-"""`mpss sp-conformance` against an SP whose signatures are made and verified by http-message-signatures.
+"""`mpss sandbox conformance` against an SP whose signatures are made and verified by http-message-signatures.
 
 A correct SP must pass every case. An SP with a flaw must fail the cases about that flaw, and no others.
 """
@@ -335,7 +335,7 @@ FLAWED = [
 
 
 class Report(typing.NamedTuple):
-    """The exit code, case results and output of `mpss sp-conformance`."""
+    """The exit code, case results and output of `mpss sandbox conformance`."""
 
     code: int
     cases: dict
@@ -343,10 +343,10 @@ class Report(typing.NamedTuple):
 
 
 def run_conformance(binary, sandbox, server, expected, directory):
-    """Runs `mpss sp-conformance` against the SP behind `server`."""
+    """Runs `mpss sandbox conformance` against the SP behind `server`."""
     json_path, html_path = (os.path.join(directory, f"{expected.sp.__name__}.{kind}") for kind in ("json", "html"))
-    command = [binary, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", server.url + DRIVER_PATH]
-    command += ["--json", json_path, "--html", html_path, "--timeout-s", str(expected.timeout)]
+    command = [binary, "sandbox", "conformance", sandbox.ready["url"], "--driver", server.url + DRIVER_PATH]
+    command += ["--json-report", json_path, "--report", html_path, "--timeout", f"{expected.timeout}s"]
     if expected is not CORRECT:
         command += ["--only", ",".join(expected.only)]
     done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SUITE_TIMEOUT)

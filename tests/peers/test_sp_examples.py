@@ -1,4 +1,4 @@
-"""The example shop in Python passes `mpss sp-conformance` unchanged. test_merchant_clients.py runs the other shops."""
+"""The example shop in Python passes `mpss sandbox conformance` unchanged. test_merchant_clients.py runs the other shops."""
 
 import sys
 from pathlib import Path

@@ -47,9 +47,9 @@ def import_wallet(site):
     (old / "subscribers.csv").write_text(f"msisdn,tier\n{IMPORTED},basic\n")
     (old / "accounts.csv").write_text(f"legacy_id,msisdn,kind,status,balance_fen,opened_on\n1,{IMPORTED},virtual,active,1234,2020-01-01\n")
     write_manifest(old, FIRST_DAY, {"subscribers": (1, 0), "accounts": (1, 1234)})
-    submitted = cli(site.nation.mpss, "import old --json", **site.staff.wei)[1]
+    submitted = cli(site.nation.mpss, "data import old --json", **site.staff.wei)[1]
     site.staff.approve(site.staff.user("qian"), re.search(r'"approval_ids":\s*\[\s*"([^"]+)', submitted)[1])
-    site.staff.cli("import old", **site.staff.wei)
+    site.staff.cli("data import old", **site.staff.wei)
 
 
 def do_business(site):

@@ -52,7 +52,7 @@ class Nation(ProductionNation):
         sms_url = json_server(lambda _url, _headers, body: (200, {"accepted": [sms["message_id"] for sms in json.loads(body)["messages"]]}))
         super().__init__(mpss, stack, ["51", "00"], sms_url, FIRST_DAY - datetime.timedelta(1))
         self.purchases = []
-        self.tokens = {code: self.cli("token create statistics --role operator", **staff.wei)[0] for code, staff in self.staff.items()}
+        self.tokens = {code: self.cli("admin token create statistics --role operator", **staff.wei)[0] for code, staff in self.staff.items()}
 
     def get(self, path, code="44", number=1):
         return self.client(code, number, OPERATOR).request_ok(f"GET {path}", self.tokens[code])
@@ -172,9 +172,9 @@ class Nation(ProductionNation):
         return dict(found)
 
     def rebuild(self, number):
-        """Returns the node's digests before and after `mpss statistics rebuild`."""
+        """Returns the node's digests before and after `mpss data rebuild-statistics`."""
         before = until("the node has read its journal", LONG, lambda: (status := self.get("/v1/statistics/status", "44", number))["digest"] and status)
-        printed = self.cli(f"statistics rebuild --url {self.client('44', number, OPERATOR).url}", **self.staff["44"].wei | {"MPSS_TOKEN": self.tokens["44"]})[0]
+        printed = self.cli(f"data rebuild-statistics --url {self.client('44', number, OPERATOR).url}", **self.staff["44"].wei | {"MPSS_TOKEN": self.tokens["44"]})[0]
         after = self.get("/v1/statistics/status", "44", number)
         print(f"node {number}: {printed}")
         expect("the command prints the digests", [after["stored_digest"] in printed, after["digest"] in printed], [True, True])
@@ -259,7 +259,7 @@ def test_search_and_statistics_pages_find_their_records(nation):
     cases = {
         "search for an order of today": [(f"/search?for={sale.order}", sale.order) for sale in sales[-9:]],
         "search for an evicted order": [(f"/search?for={sale.order}", sale.order) for sale in sales[:: len(sales) // 11][:9]],
-        "search for a phone number": [(f"/search?for={number}", "/operations/get_statement") for number in nation.buyers["44"][1:10]],
+        "search for a phone number": [(f"/search?for={number}", "/service/accounts/") for number in nation.buyers["44"][1:10]],
         "page of all days by product and day": [(f"/statistics?{month}", nation.products[0].id)] * 9,
     }
     for what, requests in cases.items():
@@ -279,7 +279,7 @@ def test_replica_with_an_empty_disk_computes_the_same_statistics(nation):
     nation.wait_until_ready()
     config = Path("44/node-4.toml")
     with ThreadPoolExecutor(1) as pool:
-        joining = pool.submit(nation.cli, f"join group --template 44/node-1.toml --host {nation.host('44', 4)} --replace 3 --data-dir new --config {config}")
+        joining = pool.submit(nation.cli, f"node join --template 44/node-1.toml --host {nation.host('44', 4)} --replace 3 --data-dir new --config {config}")
         until("the new node's configuration is written", TIMEOUT, lambda: config.exists() or joining.done())
         nation.start("44", 4)
         joining.result()

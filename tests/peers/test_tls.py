@@ -305,12 +305,12 @@ def test_invalid_certificates_are_refused_and_counted_by_reason(tls, bad_cas):
 def test_fingerprints_are_accepted_as_openssl_prints_them(tls):
     fingerprint = lambda file: openssl(f"x509 -in {file} -noout -fingerprint -sha256").strip()
     key = bytes.fromhex(re.findall(r"SHA-256 (\w+)", tls.nation.mpss(f"ca show {CA_44}.chain.pem"))[-1])
-    join = [tls.nation.binary, "join", "nation", "post/51.chain.pem", "--config", tls.node.config, "--root"]
+    join = [tls.nation.binary, "ca", "join", "post/51.chain.pem", "--config", tls.node.config, "--root"]
     # The chain is another province's, which is noticed after the root has matched.
     for root in (fingerprint("root/root.pem"), key.hex(":").upper(), f"sha256:{key.hex()}"):
         expect(root, "and this is province 44" in run(*join, root, codes=(2,)), True)
     expect("another certificate", "does not match --root" in run(*join, fingerprint("post/51.chain.pem"), codes=(2,)), True)
-    revoke = [tls.nation.binary, "ca", "revoke", "51", "--since", "2024-01-01T00:00:00Z", *ROOT_OPTIONS.split(), "--only"]
+    revoke = [tls.nation.binary, "ca", "revoke", "--province", "51", "--since", "2024-01-01T00:00:00Z", *ROOT_OPTIONS.split(), "--fingerprint"]
     expect("a revocation", "nothing was revoked" in run(*revoke, fingerprint("post/51.chain.pem"), stdin="n\n", codes=(1,)), True)
 
 
@@ -326,10 +326,10 @@ def test_operator_mistakes_are_refused_with_a_reason(request, tls):
         (f"ca sign stolen/44.csr --yes {ROOT_OPTIONS}", 2, "its key was revoked"),
         (f"ca show {certificate('n1.44', CA_44, days=(0, 13))}", 1, "is valid only until"),
         (f"ca crl import other-root/revoked.crl {here}", 2, "is not signed by 中国电信"),
-        (f"join nation post/51.chain.pem {here}", 2, "and this is province 44"),
-        (f"join nation post/44.chain.pem --root {'0' * 32} {here}", 2, "does not match --root"),
-        (f"join nation foreign/44.chain.pem --key foreign/44.key {here}", 2, "its root differs"),
-        (f"join nation stolen/44.chain.pem --key stolen/44.key {here}", 2, "its CA is revoked"),
+        (f"ca join post/51.chain.pem {here}", 2, "and this is province 44"),
+        (f"ca join post/44.chain.pem --root {'0' * 32} {here}", 2, "does not match --root"),
+        (f"ca join foreign/44.chain.pem --key foreign/44.key {here}", 2, "its root differs"),
+        (f"ca join stolen/44.chain.pem --key stolen/44.key {here}", 2, "its CA is revoked"),
     ]
     for line, code, message in cases:
         output = tls.nation.mpss(line, codes=(code,))
@@ -402,9 +402,9 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
             until("the node has restarted", TIMEOUT, lambda: one.request("/readyz")[0] == 200)
 
     def expect_keys_output(text, code=0, line="rotate vault"):
-        output = nation.mpss(f"keys {line} --config {node.config}", codes=(code,))
+        output = nation.mpss(f"secrets {line} --config {node.config}", codes=(code,))
         if text not in output:
-            raise CheckFailed(f"mpss keys {line}: no {text!r} in {output}")
+            raise CheckFailed(f"mpss secrets {line}: no {text!r} in {output}")
 
     def upp_key_accepted(key):
         now = time.time_ns() // 10**6
@@ -435,7 +435,7 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
     restart(nodes, both)
     expect("version 1 beside version 2", old_values_accepted(), [True] * 3)
     expect_keys_output("2 values, 2 re-encrypted")
-    expect_keys_output("1, 2, 3", line="list")
+    expect_keys_output("1, 2, 3", line="keys")
     digests = {"VAULT__DIGEST_KEY": first["vault"]["key"], "PORTAL__DIGEST_KEY": first["portal"]["session_key"]}
     restart(nodes, both | digests | dict.fromkeys(["VAULT__KEY", "TICKETS__KEY", "PORTAL__SESSION_KEY", "UPP__INBOUND_KEY"], ""))
     expect_keys_output("only version 2 of vault")
@@ -445,7 +445,7 @@ def test_key_rotation_keeps_old_values_valid_until_the_old_key_is_removed(tls):
 
 
 def test_revoked_province_is_refused_as_a_server(tls):
-    tls.nation.mpss(f"ca revoke 51 --since 2024-01-01T00:00:00Z --yes {ROOT_OPTIONS}")
+    tls.nation.mpss(f"ca revoke --province 51 --since 2024-01-01T00:00:00Z --yes {ROOT_OPTIONS}")
     tls.nation.mpss(f"ca crl import root/revoked.crl --config {tls.node.config}")
     caller = tls.nation.nodes["44"][1]
     caller.reload()

@@ -116,7 +116,7 @@ pub(super) async fn approve(
             return Err(BackupError::Incompatible(format!("the requested point is outside the backup: {points}")));
         }
         format!(
-            "the requested point cannot be restored: {points}; use another source, or restore with --to-entry and --allow-damage"
+            "the requested point cannot be restored: {points}; use another source, or restore with --until-entry and --allow-damage"
         )
     } else if inspection.has_foreign_records {
         "use another source, or remove the record files that came from another backup".to_owned()

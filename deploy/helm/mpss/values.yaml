@@ -45,9 +45,9 @@ storage:
 
 restore:
   # Name of a backup on the backup claim. Each pod restores its empty volume from the newest backup of the same group,
-  # unless `options` has --only. Unset it after the restore.
+  # unless `options` has --only-from. Unset it after the restore.
   from: ""
-  # Further options of `mpss restore`, for example ["--to", "2026-12-24T23:59:00+08:00"].
+  # Further options of `mpss backup restore`, for example ["--until", "2026-12-24T23:59:00+08:00"].
   options: []
 
 quarantine:

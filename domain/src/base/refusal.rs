@@ -882,7 +882,7 @@ refusals! {
         "A value of the policy is invalid, or contradicts the active policy. `mpss admin policy diff` names it.";
     /// A policy file was edited from a version that is no longer active.
     PolicyOutdated = 14002 "policy_outdated" never "策略已有更新，请基于最新版本修改"
-        "The file's `version` is not the active one. Review it with `mpss admin policy diff`, and update its `version`.";
+        "A key that the file changes has changed since its `version`. Review it with `mpss admin policy diff`, and update its `version`.";
     /// A policy file changes no value.
     PolicyUnchanged = 14003 "policy_unchanged" never "策略内容没有变化" "The file changes no value of the policy.";
     /// Too many changes of the policy are scheduled, or `active_from` is too far ahead.

@@ -71,7 +71,7 @@ impl State {
             }
         }
         for change in self.policy_rows.scheduled.iter().filter(|change| change.is_declinable) {
-            let about = format!("a national policy applies from {}; see `mpss policy show`", change.active_from);
+            let about = format!("a national policy applies from {}; see `mpss admin policy show`", change.active_from);
             alarms.push(Alarm::new(AlarmCode::PolicyAnnounced, format!("policy-change:{}", change.number), about, now));
         }
         alarms.extend(national::announcement(self, now));

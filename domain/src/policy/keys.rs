@@ -1,14 +1,18 @@
 //! All versioned policies as one set of keys, and the checks of their values.
 
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
 use crate::accounting::terms::{AccountingPolicy, CustodyAccount};
 use crate::accounts::policy::{AMOUNT_SUM_MAX, Policy};
 use crate::accounts::{AccountKind, Limits, Tier};
 use crate::base::bank_name::BankName;
 use crate::base::money::Money;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 use crate::base::policy_section::{Bounds, Declaration, Field, Scalar, Slots, policy_choice, policy_keys};
-use crate::base::policy_value::{PolicySetting, PolicyValue};
+use crate::base::policy_value::{PolicySetting, PolicyType, PolicyValue};
 use crate::base::quota::QuotaPolicy;
 use crate::base::time::LogTime;
 use crate::compliance::CompliancePolicy;
@@ -77,8 +81,8 @@ pub struct PolicyKey {
     pub comment: &'static str,
     /// The meaning of its table.
     pub table_comment: &'static str,
-    /// Its valid values, as the words after "must be".
-    pub expected: String,
+    /// Its valid values.
+    pub expected: PolicyType,
 }
 
 /// A key that is unknown, has an invalid value, or contradicts another key.
@@ -86,8 +90,40 @@ pub struct PolicyKey {
 pub struct KeyProblem {
     /// The full key.
     pub key: String,
-    /// The problem, which reads after the key.
-    pub message: String,
+    /// The problem.
+    pub fault: KeyFault,
+}
+
+/// What is wrong with a key. It is displayed as the words after the key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum KeyFault {
+    /// The policy has no such key.
+    Unknown,
+    /// The value is not of this type.
+    Invalid(PolicyType),
+    /// The value violates this relation.
+    Contradicts(Relation),
+}
+
+impl fmt::Display for KeyFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unknown => f.write_str("is not a key of the policy; `mpss admin policy show` lists the keys"),
+            Self::Invalid(expected) => write!(f, "must be {expected}"),
+            Self::Contradicts(relation) => write!(f, "{relation}"),
+        }
+    }
+}
+
+/// A key whose value differs between two policies.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PolicyChange {
+    /// The full key.
+    pub key: String,
+    /// The old value.
+    pub before: PolicyValue,
+    /// The new value.
+    pub after: PolicyValue,
 }
 
 /// Returns `true` for a key of the accounting policy. These keys have permissions of their own, and each province
@@ -137,16 +173,16 @@ impl Policies {
         let (mut new, mut problems) = (self.clone(), Vec::new());
         let mut slots = new.slots();
         for PolicySetting { key, value } in settings {
-            let message = match slots.iter_mut().find(|(declared, _)| declared.key == *key) {
+            let fault = match slots.iter_mut().find(|(declared, _)| declared.key == *key) {
                 Some((declared, field)) => {
                     if field.read() == *value || field.write(value, declared.bounds) {
                         continue;
                     }
-                    format!("must be {}", field.describe(declared.bounds))
+                    KeyFault::Invalid(field.describe(declared.bounds))
                 }
-                None => "is not a key of the policy; `mpss policy show` lists the keys".to_owned(),
+                None => KeyFault::Unknown,
             };
-            problems.push(KeyProblem { key: key.clone(), message });
+            problems.push(KeyProblem { key: key.clone(), fault });
         }
         drop(slots);
         let (known, mut contradictions) = (self.contradictions(), new.contradictions());
@@ -157,9 +193,9 @@ impl Policies {
 
     /// Returns each key whose value differs in `new`, with its value here and there.
     #[must_use]
-    pub fn differences(&self, new: &Self) -> Vec<(String, [PolicyValue; 2])> {
+    pub fn differences(&self, new: &Self) -> Vec<PolicyChange> {
         let differing = self.keys().into_iter().zip(new.keys()).filter(|(old, new)| old.value != new.value);
-        differing.map(|(old, new)| (old.key, [old.value, new.value])).collect()
+        differing.map(|(old, new)| PolicyChange { key: old.key, before: old.value, after: new.value }).collect()
     }
 
     fn slots(&mut self) -> Slots<'_> {
@@ -185,13 +221,13 @@ impl Policies {
     fn contradictions(&self) -> Vec<KeyProblem> {
         let mut found = Vec::new();
         let mut add = |table: &str, problems: Vec<PolicyProblem>| {
-            found.extend(problems.into_iter().map(|PolicyProblem { key, message }| KeyProblem {
+            found.extend(problems.into_iter().map(|PolicyProblem { key, relation }| KeyProblem {
                 key: format!("{table}.{key}"),
-                message: message.to_owned(),
+                fault: KeyFault::Contradicts(relation),
             }));
         };
         let nested = |single: Money, daily: Money| {
-            PolicyProblem::failed([(single <= daily, "per_payment", "must not be above daily")])
+            PolicyProblem::failed([(single <= daily, "per_payment", Relation::NotAbove("daily"))])
         };
         let Self { accounts, bills, awards, admission, accounting, compliance, .. } = self;
         for (kind, tier) in KINDS.into_iter().flat_map(|kind| Tier::ALL.map(|tier| (kind, tier))) {
@@ -201,15 +237,25 @@ impl Policies {
             add(&format!("accounts.{table}"), nested(own.per_payment, own.daily));
             add(&format!("bills.{table}"), nested(bill.per_payment, bill.daily));
             let is_positive = bill.per_payment.is_positive();
-            add(&format!("bills.{table}"), PolicyProblem::failed([(is_positive, "per_payment", "must not be zero")]));
+            add(
+                &format!("bills.{table}"),
+                PolicyProblem::failed([(is_positive, "per_payment", Relation::Other("不能为 0", "must not be zero"))]),
+            );
         }
         add("bills.without_password", nested(bills.without_password.per_payment, bills.without_password.daily));
         add("accounts", window_problems(accounts));
         let is_unique = KINDS.iter().all(|kind| awards.fallback.iter().filter(|other| *other == kind).count() <= 1);
-        add("awards", PolicyProblem::failed([(is_unique, "fallback", "must not name an account kind twice")]));
+        add(
+            "awards",
+            PolicyProblem::failed([(
+                is_unique,
+                "fallback",
+                Relation::Other("同一种账户只能出现一次", "must not name an account kind twice"),
+            )]),
+        );
         let [a, b, c] = admission.price_max.map(|max| max.unwrap_or(Money::fen(i64::MAX)));
-        let message = "must not give a riskier grade a higher limit";
-        add("admission", PolicyProblem::failed([(a >= b && b >= c, "price_max", message)]));
+        let relation = Relation::Other("风险较高的等级，限额不能更高", "must not give a riskier grade a higher limit");
+        add("admission", PolicyProblem::failed([(a >= b && b >= c, "price_max", relation)]));
         add("accounting", accounting_problems(accounting));
         add("step_up", compliance.step_up.problems());
         add("automatic_limits", compliance.automatic_limits.problems());
@@ -227,23 +273,24 @@ impl KeyProblem {
     /// Returns `true` if this contradiction involves the key of `cause`, which has kept its old value.
     fn may_follow(&self, cause: &Self) -> bool {
         let Some((table, name)) = cause.key.rsplit_once('.') else { return false };
-        self.key == cause.key || self.key.starts_with(table) && self.message.contains(name)
+        let is_named = matches!(self.fault, KeyFault::Contradicts(relation) if relation.other_key() == Some(name));
+        self.key == cause.key || self.key.starts_with(table) && is_named
     }
 }
 
 fn window_problems(policy: &Policy) -> Vec<PolicyProblem> {
     PolicyProblem::failed([
-        (policy.reversal_window_ms <= policy.retention_ms, "reversal_window_ms", "must not be above retention_ms"),
-        (policy.duplicate_window_ms <= policy.retention_ms, "duplicate_window_ms", "must not be above retention_ms"),
+        (policy.reversal_window_ms <= policy.retention_ms, "reversal_window_ms", Relation::NotAbove("retention_ms")),
+        (policy.duplicate_window_ms <= policy.retention_ms, "duplicate_window_ms", Relation::NotAbove("retention_ms")),
         (
             policy.payment_takeover_ms <= policy.payment_timeout_ms,
             "payment_takeover_ms",
-            "must not be above payment_timeout_ms",
+            Relation::NotAbove("payment_timeout_ms"),
         ),
         (
             policy.payment_timeout_ms <= policy.reversal_window_ms,
             "payment_timeout_ms",
-            "must not be above reversal_window_ms",
+            Relation::NotAbove("reversal_window_ms"),
         ),
     ])
 }
@@ -253,9 +300,16 @@ fn accounting_problems(policy: &AccountingPolicy) -> Vec<PolicyProblem> {
         (
             policy.invalid_field() != Some("additional_custody_accounts"),
             "additional_custody_accounts",
-            "must list at most 16 accounts, and no name or number twice",
+            Relation::Other(
+                "最多 16 个账户，简称和账号不能重复",
+                "must list at most 16 accounts, and no name or number twice",
+            ),
         ),
-        (policy.tax_id.bytes().all(|byte| byte.is_ascii_alphanumeric()), "tax_id", "must be letters and digits"),
+        (
+            policy.tax_id.bytes().all(|byte| byte.is_ascii_alphanumeric()),
+            "tax_id",
+            Relation::Other("只能包含字母和数字", "must be letters and digits"),
+        ),
     ])
 }
 
@@ -303,8 +357,8 @@ impl Scalar for (BankName, CustodyAccount) {
         (number.chars().count() <= 34).then_some((short.parse().ok()?, CustodyAccount { name, bank, number }))
     }
 
-    fn expected(_: Bounds) -> String {
-        "a short name, the holder, the bank and the number, such as [\"icbc\", \"MPSS\", \"ICBC\", \"3602\"]".to_owned()
+    fn expected(_: Bounds) -> PolicyType {
+        PolicyType::Account
     }
 }
 

@@ -90,7 +90,7 @@ impl State {
     pub fn gate_alarm(&self) -> Option<Alarm> {
         let point = self.closed_at()?;
         let about =
-            format!("restored to {point}; `mpss clearing --since` lists what other provinces know of the lost period");
+            format!("restored to {point}; `mpss finance clearing --since` lists what other provinces know of the lost period");
         Some(Alarm::new(AlarmCode::ProvinceClosed, format!("province:{}", self.province), about, point))
     }
 }

@@ -1,14 +1,14 @@
-//! `mpss account`: the requests of a channel, such as a counter, on behalf of a subscriber.
+//! `mpss sales account`: the requests of a channel, such as a counter, on behalf of a subscriber.
 
 use mpss_client::{OpenAccountRequest, PlaceOrderRequest, Request, endpoints};
 use mpss_domain::{Msisdn, ProductId};
-use mpss_secrets::staff_keys::{digest, is_token, issuer_of};
+use mpss_secrets::staff_keys::{digest, is_token};
 use mpss_values::OrderStatus;
 
 use super::arguments::sales::{AccountSubcommand, ChannelArguments, PurchaseArguments};
 use super::group::body_of;
 use super::rows::{only, text};
-use super::staff::{OperatorClient, Session, prompt, read_secret};
+use super::staff::{OperatorClient, Session, prompt};
 use super::{Failure, Printer, staff_link};
 
 /// The statuses of an order that may still be delivered.
@@ -43,17 +43,11 @@ pub(super) fn run(action: &AccountSubcommand, printer: &mut Printer) -> Result<(
 }
 
 fn connect(arguments: &ChannelArguments) -> Result<OperatorClient, Failure> {
-    let url = arguments.channel.as_str();
-    if url.starts_with("http://") {
-        return OperatorClient::new(url, staff_link::client(url)?);
+    let url = arguments.public_url.as_str();
+    if !url.starts_with("http://") && !is_token(&staff_link::token_of(&arguments.credentials)?) {
+        return Err(Failure::usage("--token-file or MPSS_TOKEN must have a token from `mpss admin token channel`"));
     }
-    let file = arguments.token_file.as_deref();
-    let file = file.ok_or_else(|| Failure::usage("--token-file must name the output of `mpss token channel`"))?;
-    let token = read_secret(file)?;
-    let (province, _) = issuer_of(&token)
-        .filter(|_| is_token(&token))
-        .ok_or_else(|| Failure::usage(format!("{}: not a token from `mpss token channel`", file.display())))?;
-    OperatorClient::new(url, staff_link::with_ca(url, province, Some(token), &arguments.ca)?)
+    OperatorClient::new(url, staff_link::client(url, &arguments.credentials)?)
 }
 
 fn payment_password() -> Result<String, Failure> {

@@ -1,15 +1,13 @@
-//! `mpss alarm test`.
+//! `mpss node test-alarm`.
 
 use std::time::{Duration, Instant};
 
 use mpss_client::endpoints;
 
-use super::arguments::AlarmSubcommand;
+use super::arguments::staff::ReportArguments;
 use super::exit::Failure;
 use super::printer::Printer;
 use super::staff::OperatorClient;
-use super::staff_link;
-use super::status::check_url;
 
 /// Interval between two reads of the alarms.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -21,10 +19,8 @@ const HINT_DELAY: Duration = Duration::from_secs(10);
 const HINT: &str = "on the nodes, run `sudo -u mpss mpss config check`, and look for \"cannot deliver alarms\" in \
                     `journalctl -u mpss`";
 
-pub(super) fn run(AlarmSubcommand::Test { url, json }: &AlarmSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    printer.set_json(*json);
-    check_url(url)?;
-    let node = OperatorClient::new(url, staff_link::client(url)?)?;
+pub(super) fn run(options: &ReportArguments, printer: &mut Printer) -> Result<(), Failure> {
+    let node = OperatorClient::reporting(options, printer)?;
     let (object, started) = (node.call(&endpoints::test_alarms())?.object, Instant::now());
     eprintln!("waiting for the alarm test of {object}");
     let mut has_hinted = false;

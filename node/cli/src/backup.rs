@@ -1,4 +1,4 @@
-//! `mpss backup` and `mpss restore`: verify and restore the backup that a node writes to `backup.dir`.
+//! `mpss backup` and `mpss backup restore`: verify and restore the backup that a node writes to `backup.dir`.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use jiff::Timestamp;
 use mpss_cluster::Replica;
 use mpss_cluster::backup::{
     BackupError, BackupOptions, BackupPosition, IDENTITY, LogEnd, Point, Tolerance, log_end, rebuild, restore, verify,
@@ -102,7 +101,7 @@ async fn open_when_usable(dir: &Path, replica: &Replica) -> Arc<dyn Disk> {
 /// Reads a whole backup and prints its last log entry.
 pub(super) fn check(arguments: &VerifyArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
-    let to = point(&arguments.point)?;
+    let to = point(&arguments.point);
     let (sources, settings) = sources_to_read(arguments)?;
     let (source, reached) = verify_all(sources, settings.as_ref(), to, printer)?;
     record_point(printer, &source, reached.entry, reached.at);
@@ -122,7 +121,7 @@ pub(super) fn rebuild_state(
     arguments: &VerifyArguments,
     printer: &mut Printer,
 ) -> Result<(Box<State>, Option<Settings>), Failure> {
-    let to = point(&arguments.point)?;
+    let to = point(&arguments.point);
     let (sources, settings) = sources_to_read(arguments)?;
     let source = choose(sources, settings.as_ref(), to, Tolerance::Nothing, printer)?;
     let from = open(&source, settings.as_ref())?;
@@ -214,7 +213,7 @@ fn record_point(printer: &mut Printer, source: &Path, entry: u64, at: LogTime) {
     printer.record("at", at.to_string());
 }
 
-/// Contents of [`RESTORED`], by which `mpss restore` recognizes its own repetition.
+/// Contents of [`RESTORED`], by which `mpss backup restore` recognizes its own repetition.
 #[derive(Serialize, Deserialize)]
 struct FinishedRestore {
     source: PathBuf,
@@ -230,7 +229,7 @@ struct FinishedRestore {
 pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
     super::secret_files::check_owner(&arguments.config)?;
-    let (settings, to) = (settings_of(&arguments.config)?, point(&arguments.point)?);
+    let (settings, to) = (settings_of(&arguments.config)?, point(&arguments.point));
     let tolerance = tolerance_of(arguments);
     let source = choose(sources_of(arguments, &settings, to)?, Some(&settings), to, tolerance, printer)?;
     printer.line(format!("chosen: {}", source.display()));
@@ -269,7 +268,7 @@ pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printe
         Tolerance::Damage => " --allow-damage",
         Tolerance::Nothing => "",
     };
-    let command = format!("mpss restore --from {} --to-entry {}{allow}", done.source.display(), done.entry);
+    let command = format!("mpss backup restore --from {} --until-entry {}{allow}", done.source.display(), done.entry);
     if members.len() > 1 {
         if is_data_dir(&done.source) {
             printer.line(format!("copy {} to the other initial members", done.source.display()));
@@ -350,16 +349,12 @@ pub(super) fn open(dir: &Path, settings: Option<&Settings>) -> Result<Arc<dyn Di
     Ok(with_cipher(Arc::new(disk), &settings.map(disk_key::cipher_of).unwrap_or_default()))
 }
 
-fn point(requested: &PointArguments) -> Result<Point, Failure> {
-    if let Some(entry) = requested.to_entry {
-        return Ok(Point::Entry(entry));
+fn point(requested: &PointArguments) -> Point {
+    match (requested.until_entry, requested.until) {
+        (Some(entry), _) => Point::Entry(entry),
+        (None, Some(at)) => Point::Time(LogTime(at.as_millisecond().unsigned_abs())),
+        (None, None) => Point::Newest,
     }
-    let Some(text) = &requested.to else { return Ok(Point::Newest) };
-    let at: Timestamp = text.parse().map_err(|_| {
-        Failure::usage(format!("--to {text}: not a time with a UTC offset, such as 2026-12-01T10:00:00+08:00"))
-    })?;
-    let ms = u64::try_from(at.as_millisecond()).map_err(|_| Failure::usage(format!("--to {text}: before 1970")))?;
-    Ok(Point::Time(LogTime(ms)))
 }
 
 fn backup_failure(from: &Path, error: &BackupError) -> Failure {

@@ -14,7 +14,7 @@ use super::printer::Printer;
 
 /// Sources that end within this time of each other are taken for replicas of one group, in ms.
 const SAME_GROUP_MS: u64 = 60_000;
-const NAME_ONE: &str = "run `mpss restore --only --from DIR` with the source that you want";
+const NAME_ONE: &str = "run `mpss backup restore --only-from --from DIR` with the source that you want";
 
 /// A backup, or the data directory of a stopped replica.
 #[derive(Debug)]
@@ -50,7 +50,7 @@ pub(super) fn list(
         if sources.iter().all(|source| is_data_dir(&source.dir)) {
             return Err(Failure::usage(format!(
                 "setting backup.dir: {} has no backup of this province. Mount the backups there, or name them with --from. \
-                 To restore a data directory that may be older than they are, add --only",
+                 To restore a data directory that may be older than they are, add --only-from",
                 dir.display()
             )));
         }
@@ -173,7 +173,7 @@ pub(super) fn check_no_hidden_entries(
         return Ok(());
     };
     Err(Failure::start(format!(
-        "{}\n{} may have had the newest data. Try `mpss verify --merge`, or {NAME_ONE}",
+        "{}\n{} may have had the newest data. Try `mpss data verify --merge`, or {NAME_ONE}",
         verify(dir).err().map(|failure| failure.message).unwrap_or_default(),
         dir.display()
     )))
@@ -323,7 +323,7 @@ mod tests {
     #[test]
     fn survivor_is_refused_if_it_is_unreadable_or_the_backups_are_missing() {
         assert_refused(&[("data-dead", 1, 9, 90), ("44-2-b", 1, 8, 80)], "unreadable");
-        assert_refused(&[("data", 1, 9, 90), ("51-1-d", 1, 8, 80)], "add --only");
+        assert_refused(&[("data", 1, 9, 90), ("51-1-d", 1, 8, 80)], "add --only-from");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `mpss secrets`: changes the secrets in the administrator's copy of a province's files, without an editor. `mpss install`
+//! `mpss secrets`: changes the secrets in the administrator's copy of a province's files, without an editor. `mpss node install`
 //! then takes them to the nodes.
 
 use std::io::{self, IsTerminal};
@@ -167,13 +167,13 @@ impl Edit {
         if is_lasting(key) && !is_superseded {
             return Err(Failure::usage(format!("{key} must stay: stored data needs it (docs/how-to/keys.md)")));
         }
-        // `store` and `mpss install` encrypt the private keys again, so nothing needs an old `tls` key.
+        // `store` and `mpss node install` encrypt the private keys again, so nothing needs an old `tls` key.
         if let Some((name, _)) =
             version.filter(|(name, _)| is_superseded && is_lasting(key) && *name != VersionedKey::Tls.name())
         {
             if !is_unused {
                 return Err(Failure::usage(format!(
-                    "stored data may still need {key}. First install the active version on all nodes, run `mpss keys \
+                    "stored data may still need {key}. First install the active version on all nodes, run `mpss secrets \
                      rotate {name}` until it succeeds, and meet the condition that it prints. Keep a copy of the \
                      present secrets for as long as any older backup. Then pass --unused"
                 )));

@@ -1,4 +1,4 @@
-//! `mpss check nation`: every province probes every other one, and the national platform states their condition.
+//! `mpss node check-nation`: every province probes every other one, and the national platform states their condition.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use mpss_routing::http::NodeLink;
 use mpss_server::node::NodeTls;
 use serde::de::DeserializeOwned;
 
-use super::arguments::CheckSubcommand;
+use super::arguments::machine::LocalArguments;
 use super::{Failure, Printer, client_runtime, error_chain, nation};
 
 /// Probe results from one province, by the code of the target province.
@@ -32,10 +32,7 @@ struct Survey {
     status: Option<NationStatus>,
 }
 
-pub(super) fn run(
-    CheckSubcommand::Nation { config, json }: &CheckSubcommand,
-    printer: &mut Printer,
-) -> Result<(), Failure> {
+pub(super) fn run(LocalArguments { config, json }: &LocalArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(*json);
     let Survey { routes: all, status } = client_runtime()?.block_on(survey(&super::staff::settings_of(config)?))?;
     let mut problems: Vec<String> = status.iter().flat_map(nation::problems).collect();

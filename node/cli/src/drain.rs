@@ -1,4 +1,4 @@
-//! `mpss drain` and `mpss undrain`.
+//! `mpss node drain` and `mpss node undrain`.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! `mpss export`: writes the files of `mpss import` from the state that a backup rebuilds.
+//! `mpss data export`: writes the files of `mpss data import` from the state that a backup rebuilds.
 //!
 //! The ids of this system become the legacy ids. Passwords, names and documents are never written.
 

@@ -1,4 +1,4 @@
-//! `mpss health`: asks the node on this machine, for a container image that has no other HTTP client.
+//! `mpss node health`: asks the node on this machine, for a container image that has no other HTTP client.
 
 use std::path::PathBuf;
 use std::time::Duration;

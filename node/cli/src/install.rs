@@ -1,4 +1,4 @@
-//! `mpss install`: copies the settings, secrets and certificates of one node into place.
+//! `mpss node install`: copies the settings, secrets and certificates of one node into place.
 
 use std::collections::BTreeMap;
 use std::fs::{File, Permissions};
@@ -119,7 +119,7 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
     printer.record("changed", &changed);
     if is_template {
         let next =
-            if arguments.join { "; next: sudo mpss join group --host HOST --site SITE" } else { "; node.toml is kept" };
+            if arguments.join { "; next: sudo mpss node join --host HOST --site SITE" } else { "; node.toml is kept" };
         printer.conclude(format!("{shown} has the secrets and certificates of province {province}{next}"));
         return Ok(());
     }
@@ -139,7 +139,7 @@ pub(super) fn run(arguments: &InstallArguments, printer: &mut Printer) -> Result
         && settings.initial_users.is_empty()
         && !super::backup_choice::is_data_dir(&settings.node.data_dir);
     printer.conclude(if needs_restore {
-        format!("{state}; run `mpss restore` before starting it, or it creates an empty province")
+        format!("{state}; run `mpss backup restore` before starting it, or it creates an empty province")
     } else if needs_restart {
         format!("{state}; start or restart it")
     } else {
@@ -283,7 +283,7 @@ fn choose_tls_files(
         if !installed.chain.exists() {
             return Err(Failure::usage(format!("{path} is another key; secrets are never overwritten: move it away")));
         }
-        printer.line(format!("kept {path} and its chain, which differ; `mpss join nation --key` replaces them"));
+        printer.line(format!("kept {path} and its chain, which differ; `mpss ca join --key` replaces them"));
         files.retain(|name, _| !name.starts_with(&format!("{province}.")));
     } else if let Some((new, old)) = offered.zip(installed.read_chain(key)?) {
         if new.root.fingerprint != old.root.fingerprint {

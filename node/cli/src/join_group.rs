@@ -1,4 +1,4 @@
-//! `mpss join group`: makes this machine a voter of a running province.
+//! `mpss node join`: makes this machine a voter of a running province.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -30,7 +30,7 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
     let config = &arguments.config;
     let template = arguments.template.clone().unwrap_or_else(|| config.with_file_name(TEMPLATE_FILE));
     if !config.exists() && !template.exists() {
-        let message = format!("{} does not exist; run `mpss install nodes --join` first", template.display());
+        let message = format!("{} does not exist; run `mpss node install nodes --join` first", template.display());
         return Err(Failure::usage(message));
     }
     if !config.exists() {
@@ -216,7 +216,7 @@ fn write_settings(
     } else if had_site && file.text("node.site").is_none() {
         return Err(Failure::usage("--site must name the site of this machine, because the other nodes have one"));
     }
-    let heading = format!("Node {number} of province {}, written by `mpss join group`.", settings.node.province);
+    let heading = format!("Node {number} of province {}, written by `mpss node join`.", settings.node.province);
     write_for_owner_of(member, config, &file.to_toml(&heading))?;
     printer.line(format!("wrote {} for replica {number}", config.display()));
 
@@ -224,7 +224,7 @@ fn write_settings(
     let name = host.certified_name();
     if server.is_some_and(|chain| !chain[0].is_valid_for(&name)) {
         printer.line(format!(
-            "{SERVER_FILE} does not name {name}: run `mpss ca server DIR --add {name}` and `mpss install`"
+            "{SERVER_FILE} does not name {name}: run `mpss ca server DIR --add {name}` and `mpss node install`"
         ));
     }
     Ok(())

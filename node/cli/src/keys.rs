@@ -1,4 +1,4 @@
-//! `mpss keys`: the versions of each key on each node, and the next step of a rotation.
+//! `mpss secrets keys` and `rotate`: the versions of each key on each node, and the next step of a rotation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ const KEYS: [(&str, &str, &str); 12] = [
     ),
     ("tickets", "tickets must be fetched again", "once the tickets issued earlier are used or expired"),
     ("disk", "no data directory or backup can be read", "because older data stays encrypted with it"),
-    ("tls", "no private key in tls.dir can be read", "now: `mpss install` has encrypted the files again"),
+    ("tls", "no private key in tls.dir can be read", "now: `mpss node install` has encrypted the files again"),
     ("portal", "all users must sign in again", "once earlier sessions have expired; removing it sooner signs them out"),
     ("ivr", "calls in progress fail", "ivr.call_lifetime_ms after the last node has switched"),
     ("bank", "the bank needs a new one", PARTNER_HAS_SWITCHED),

@@ -1,4 +1,4 @@
-//! The server and operator subcommands of `mpss`. Start at [`dispatch`], which names the module of each.
+//! The server and operator subcommands of `mpss`. Start at `execute`, which names the module of each.
 //!
 //! The public items other than [`run`] are for `mpss-tools`, which adds its own subcommands to these.
 
@@ -6,12 +6,14 @@
 
 use std::process::ExitCode;
 
-use clap::Parser;
+use clap::FromArgMatches;
 
-use self::arguments::machine::{ConfigSubcommand, MachineSubcommand};
+use self::arguments::machine::ConfigSubcommand;
+use self::arguments::secrets::SecretsAndKeysSubcommand;
 
 mod account;
 mod alarm;
+mod api;
 mod approval;
 mod arguments;
 mod audit;
@@ -71,12 +73,13 @@ mod target;
 mod verify;
 pub mod verify_close;
 
+pub use arguments::groups::{COMMAND_GROUPS, with_full_names, with_groups};
 pub use arguments::paths::{with_local_path, with_local_paths};
 pub use arguments::{
-    AlarmSubcommand, Arguments, BackupSubcommand, CaSubcommand, CheckSubcommand, ClearingArguments, ClientArguments,
-    CrlSubcommand, EXIT_CODES, JoinGroupArguments, JoinSubcommand, KeysSubcommand, PointArguments, QuarantineArguments,
-    ReadFileArguments, ReconArguments, RestoreArguments, RootArguments, ServeArguments, StatusArguments, Subcommand,
-    VerifyArguments, VerifyCloseArguments, VerifyDirectoriesArguments,
+    Arguments, BackupSubcommand, CaSubcommand, ClearingArguments, ClientArguments, CrlSubcommand, DataSubcommand,
+    EXIT_CODES, FinanceSubcommand, JoinGroupArguments, KeysSubcommand, NodeSubcommand, PointArguments,
+    QuarantineArguments, ReadFileArguments, ReconArguments, RestoreArguments, RootArguments, ServeArguments,
+    StatusArguments, Subcommand, VerifyArguments, VerifyCloseArguments, VerifyDirectoriesArguments, command, notation,
 };
 pub use audit::verify::verify as verify_audit_export;
 pub use backup::start_backup;
@@ -89,7 +92,10 @@ pub use staff::settings_of;
 /// Parses the process arguments and runs the subcommand.
 #[must_use]
 pub fn run() -> ExitCode {
-    Arguments::try_parse().map_or_else(|error| exit_for_usage(&error), |arguments| dispatch(arguments.subcommand))
+    match command().try_get_matches().and_then(|matches| Arguments::from_arg_matches(&matches)) {
+        Ok(arguments) => dispatch(&arguments.subcommand),
+        Err(error) => exit_for_usage(&with_full_names(error, &command())),
+    }
 }
 
 /// Prints the parser's error or help, and with `--json` also the JSON result of a failure. Returns the exit code.
@@ -109,57 +115,64 @@ pub fn exit_for_usage(error: &clap::Error) -> ExitCode {
 
 /// Runs `subcommand`, printing to standard output.
 #[must_use]
-pub fn dispatch(subcommand: Subcommand) -> ExitCode {
+pub fn dispatch(subcommand: &Subcommand) -> ExitCode {
     let mut printer = Printer::stdout();
-    let done = match subcommand {
-        Subcommand::Init(arguments) => init::run(&arguments, &mut printer),
-        Subcommand::Install(arguments) => install::run(&arguments, &mut printer),
-        Subcommand::Ca(subcommand) => ca::run(&subcommand, &mut printer),
-        Subcommand::Join(JoinSubcommand::Nation { chain, root, key, config, json }) => {
-            printer.set_json(json);
-            ca::province::join(&chain, root.as_deref(), key.as_deref(), &config, &mut printer)
-        }
-        Subcommand::Join(JoinSubcommand::Group(arguments)) => join_group::run(&arguments, &mut printer),
-        Subcommand::Secrets(subcommand) => change_secrets::run(&subcommand, &mut printer),
-        Subcommand::Keys(subcommand) => keys::run(&subcommand, &mut printer),
-        Subcommand::Staff(subcommand) => staff::run(&subcommand, &mut printer),
-        Subcommand::Storage(subcommand) => storage::run(&subcommand, &mut printer),
-        Subcommand::Statistics(subcommand) => storage::statistics(&subcommand, &mut printer),
-        Subcommand::Alarm(subcommand) => alarm::run(&subcommand, &mut printer),
-        Subcommand::Check(subcommand) => check::run(&subcommand, &mut printer),
-        Subcommand::Machine(subcommand) => match subcommand {
-            MachineSubcommand::Config(ConfigSubcommand::Check { file, json }) => {
-                config_check::run_for(&file, json, &mut printer)
-            }
-            MachineSubcommand::Health(arguments) => health::run(&arguments, &mut printer),
-            MachineSubcommand::Completion { shell } => manual::print_completion(shell, &mut printer),
-            MachineSubcommand::Man { dir } => manual::write(&dir, &mut printer),
+    exit_code(execute(subcommand, &mut printer), &mut printer)
+}
+
+fn execute(subcommand: &Subcommand, printer: &mut Printer) -> Result<(), Failure> {
+    match subcommand {
+        Subcommand::Init(arguments) => init::run(arguments, printer),
+        Subcommand::Serve(arguments) => serve::run(arguments, &mut (), printer),
+        Subcommand::Status(arguments) => status::run(arguments, printer),
+        Subcommand::Config(subcommand) => match subcommand {
+            ConfigSubcommand::Check(arguments) => config_check::run_for(&arguments.config, arguments.json, printer),
+            ConfigSubcommand::Completion { shell } => manual::print_completion(*shell, printer),
+            ConfigSubcommand::Man { dir } => manual::write(dir, printer),
         },
-        Subcommand::Serve(arguments) => serve::run(&arguments, &mut (), &mut printer),
-        Subcommand::Status(arguments) => status::run(&arguments, &mut printer),
-        Subcommand::Drain(arguments) => drain::drain(&arguments, &mut printer),
-        Subcommand::Undrain(arguments) => drain::undrain(&arguments, &mut printer),
-        Subcommand::Backup(BackupSubcommand::Now(arguments)) => backup_now::run(&arguments, &mut printer),
-        Subcommand::Verify(arguments) => verify::run(&arguments, &mut printer),
-        Subcommand::Backup(BackupSubcommand::Verify(arguments)) => backup::check(&arguments, &mut printer),
-        Subcommand::Restore(arguments) => backup::restore_replica(&arguments, &mut printer),
-        Subcommand::Import(arguments) => import::run(&arguments, &mut printer),
-        Subcommand::Export(arguments) => export::run(&arguments, &mut printer),
-        Subcommand::Quarantine(arguments) => quarantine::run(&arguments, &mut printer),
-        Subcommand::Clearing(arguments) => clearing::run(&arguments, &mut printer),
-        Subcommand::Recon(arguments) => recon::run(&arguments, &mut printer),
-        Subcommand::Risk(command) => risk::run(&command, &mut printer),
-        Subcommand::ReadFile(arguments) => read_file::run(&arguments, &mut printer),
-        Subcommand::VerifyClose(arguments) => verify_close::run(&arguments, &mut printer),
-    };
-    exit_code(done, &mut printer)
+        Subcommand::Node(subcommand) => match subcommand {
+            NodeSubcommand::Install(arguments) => install::run(arguments, printer),
+            NodeSubcommand::Join(arguments) => join_group::run(arguments, printer),
+            NodeSubcommand::Health(arguments) => health::run(arguments, printer),
+            NodeSubcommand::Drain(arguments) => drain::drain(arguments, printer),
+            NodeSubcommand::Undrain(arguments) => drain::undrain(arguments, printer),
+            NodeSubcommand::TestAlarm(options) => alarm::run(options, printer),
+            NodeSubcommand::CheckNation(arguments) => check::run(arguments, printer),
+        },
+        Subcommand::Ca(subcommand) => ca::run(subcommand, printer),
+        Subcommand::Secrets(SecretsAndKeysSubcommand::Files(subcommand)) => change_secrets::run(subcommand, printer),
+        Subcommand::Secrets(SecretsAndKeysSubcommand::Keys(subcommand)) => keys::run(subcommand, printer),
+        Subcommand::Backup(subcommand) => match subcommand {
+            BackupSubcommand::Now(arguments) => backup_now::run(arguments, printer),
+            BackupSubcommand::Verify(arguments) => backup::check(arguments, printer),
+            BackupSubcommand::Restore(arguments) => backup::restore_replica(arguments, printer),
+        },
+        Subcommand::Data(subcommand) => match subcommand {
+            DataSubcommand::Verify(arguments) => verify::run(arguments, printer),
+            DataSubcommand::Storage(subcommand) => storage::run(subcommand, printer),
+            DataSubcommand::Quarantine(arguments) => quarantine::run(arguments, printer),
+            DataSubcommand::Import(arguments) => import::run(arguments, printer),
+            DataSubcommand::Export(arguments) => export::run(arguments, printer),
+        },
+        Subcommand::Staff(subcommand) => staff::run(subcommand, printer),
+        Subcommand::Finance(subcommand) => match subcommand {
+            FinanceSubcommand::Recon(arguments) => recon::run(arguments, printer),
+            FinanceSubcommand::ReadFile(arguments) => read_file::run(arguments, printer),
+            FinanceSubcommand::Clearing(arguments) => clearing::run(arguments, printer),
+            FinanceSubcommand::VerifyClose(arguments) => verify_close::run(arguments, printer),
+        },
+    }
 }
 
 /// Converts the result of a subcommand to an exit code, and prints a failure to standard error.
 #[must_use]
 pub fn exit_code(done: Result<(), Failure>, printer: &mut Printer) -> ExitCode {
     match done {
-        Ok(()) => ExitCode::SUCCESS,
+        Ok(()) => {
+            // With `--json`, a command whose text has no last line of its own still has a result.
+            printer.write_result(true, "done");
+            ExitCode::SUCCESS
+        }
         Err(failure) => {
             printer.write_result(false, &failure.message);
             printer.flush();

@@ -1,26 +1,26 @@
-//! `mpss man` and `mpss completion`, generated from the definition of the command line. They leave out the development
+//! `mpss config man` and `mpss config completion`, generated from the definition of the command line. They leave out the development
 //! tools, so that every build writes the files of the package.
 
 use std::path::Path;
 use std::{fs, io};
 
-use clap::{Command, CommandFactory};
+use clap::Command;
 use clap_complete::aot::{Shell, generate};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
 
-use super::{Arguments, Failure, Printer};
+use super::{Failure, Printer, command};
 
 pub(super) fn print_completion(shell: Shell, printer: &mut Printer) -> Result<(), Failure> {
     let mut script = Vec::new();
-    generate(shell, &mut Arguments::command(), "mpss", &mut script);
+    generate(shell, &mut command(), "mpss", &mut script);
     printer.text(String::from_utf8_lossy(&script));
     printer.flush();
     Ok(())
 }
 
 pub(super) fn write(dir: &Path, printer: &mut Printer) -> Result<(), Failure> {
-    let mut command = Arguments::command().disable_help_subcommand(true);
+    let mut command = command().disable_help_subcommand(true);
     command.build();
     let count = fs::create_dir_all(dir).and_then(|()| write_pages(&command, dir));
     let count = count.map_err(|error| Failure::usage(format!("{}: {error}", dir.display())))?;

@@ -1,4 +1,4 @@
-//! The condition of the groups, as `mpss status` and `mpss check nation` print it.
+//! The condition of the groups, as `mpss status` and `mpss node check-nation` print it.
 
 use mpss_client::{GroupStatus, NationStatus};
 use mpss_values::GroupCondition;

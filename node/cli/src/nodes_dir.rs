@@ -1,4 +1,4 @@
-//! The files that the machines of a province need, as `mpss install` and `mpss init --from` read them.
+//! The files that the machines of a province need, as `mpss node install` and `mpss init --from` read them.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -21,7 +21,7 @@ pub(super) const SERVER_FILE: &str = "server.pem";
 pub(super) const CA_FILE: &str = "ca.pem";
 /// The key of the server CA, which stays with the administrator.
 pub(super) const SERVER_CA_FILE: &str = "server-ca.key";
-/// A member's settings, from which `mpss join group` derives those of a new node.
+/// A member's settings, from which `mpss node join` derives those of a new node.
 pub(super) const TEMPLATE_FILE: &str = "template.toml";
 
 /// A settings file with its text, which has the operator's comments.

@@ -1,4 +1,4 @@
-//! `mpss numbers`.
+//! `mpss admin numbers`.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! `mpss policy`.
+//! `mpss admin policy`.
 
 use std::path::Path;
 
@@ -35,8 +35,10 @@ pub(super) fn run(options: &StaffArguments, action: &PolicySubcommand, printer: 
             format!("changes from version {}: {}", result.version, result.changes.len())
         }
         PolicySubcommand::Apply { file, active_from, publish } => {
-            let (body, operator) =
-                (PolicyFileRequest { file: read(file)?, active_from: active_from.clone().map(Into::into) }, connect()?);
+            let (body, operator) = (
+                PolicyFileRequest { file: read(file)?, active_from: active_from.map(|time| time.to_string().into()) },
+                connect()?,
+            );
             let changes = diff(&operator, file, &body, printer)?.changes;
             for change in
                 changes.iter().filter(|change| *publish && !mpss_domain::policy::is_publishable_key(&change.key))
@@ -71,7 +73,7 @@ fn active(operator: &OperatorClient, printer: &mut Printer) -> Result<String, Fa
         row.changes.iter().for_each(|change| eprintln!("  {} = {}", change.key, change.after));
     }
     for row in policy.scheduled.iter().filter(|row| row.declinable) {
-        eprintln!("change {0} is a national policy; `mpss policy cancel {0}` declines it", row.number);
+        eprintln!("change {0} is a national policy; `mpss admin policy cancel {0}` declines it", row.number);
     }
     printer.record("version", policy.version);
     printer.record("scheduled", &policy.scheduled);

@@ -76,6 +76,24 @@ impl Printer {
         self.colour &= !json;
     }
 
+    /// Returns `true` while a JSON result is being collected.
+    pub(super) const fn is_json(&self) -> bool {
+        self.result.is_some()
+    }
+
+    /// Writes a downloaded file unchanged or, with `--json`, records it as the field `file`.
+    pub(super) fn file(&mut self, bytes: &[u8]) -> Result<(), crate::Failure> {
+        if std::str::from_utf8(bytes).is_err() && (self.is_json() || self.terminal) {
+            return Err(crate::Failure::usage("the response is not text: redirect it to a file, without --json"));
+        }
+        if self.is_json() {
+            self.record("file", String::from_utf8_lossy(bytes));
+            return Ok(());
+        }
+        let written = self.out.write_all(bytes).and_then(|()| self.out.flush());
+        written.map_err(|error| crate::Failure::check(format!("the response cannot be written: {error}")))
+    }
+
     /// Sets a field of the JSON result, which a failure includes too. Does nothing without `--json`.
     pub fn record(&mut self, name: &str, value: impl Serialize) {
         if let Some(result) = &mut self.result {

@@ -1,4 +1,4 @@
-//! `mpss product`.
+//! `mpss sales product`.
 
 use mpss_client::{ProductRequest, ProductResponse, endpoints};
 use mpss_domain::ProductId;

@@ -24,7 +24,7 @@ pub(super) struct ProvinceSecrets {
     /// The content of that file; `None` if the command needs no input.
     pub(super) stored: Option<Zeroizing<Vec<u8>>>,
     pub(super) settings: SettingsFile,
-    /// The marks of earlier values, which `mpss install` may overwrite.
+    /// The marks of earlier values, which `mpss node install` may overwrite.
     retired: BTreeSet<String>,
 }
 

@@ -1,4 +1,4 @@
-//! `mpss quarantine`: gets a stopped replica past a log entry that panics.
+//! `mpss data quarantine`: gets a stopped replica past a log entry that panics.
 
 use std::io::Write;
 use std::path::PathBuf;

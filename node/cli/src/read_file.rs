@@ -1,4 +1,4 @@
-//! `mpss read-file`: parses a counterparty's file offline and prints its content as JSON Lines.
+//! `mpss finance read-file`: parses a counterparty's file offline and prints its content as JSON Lines.
 
 use std::fs::File;
 

@@ -1,4 +1,4 @@
-//! `mpss recon`: uploads a counterparty's file, shows the progress of matching, and prints the result (accounting 3.4).
+//! `mpss finance recon`: uploads a counterparty's file, shows the progress of matching, and prints the result (accounting 3.4).
 
 use std::time::Duration;
 
@@ -21,8 +21,9 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(3_600);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let (url, file) = (arguments.node.trim_end_matches('/'), arguments.file.display());
-    super::status::check_url(url)?;
+    printer.set_json(arguments.options.json);
+    let url = super::staff::url_of(&arguments.options.operator)?;
+    let file = arguments.file.display();
     let bytes = std::fs::read(&arguments.file).map_err(|error| Failure::usage(format!("{file}: {error}")))?;
     let by_name = || parse_name(arguments.file.file_name()?.to_str()?).map(|(party, day, _)| (party, day));
     let (party, day) = by_total_line(&bytes).or_else(by_name).unzip();
@@ -35,7 +36,7 @@ pub(super) fn run(arguments: &ReconArguments, printer: &mut Printer) -> Result<(
     let import = endpoints::import_reconciliation_file(&party.to_string(), &day.to_string(), layout, bytes);
     let upload: Request =
         if arguments.check { endpoints::check_reconciliation_file(import).cast() } else { import.cast() };
-    let client = super::staff_link::client(url)?;
+    let client = super::staff_link::client(url, &arguments.options.operator.credentials)?;
 
     let bar = ProgressBar::new_spinner().with_message("sending");
     bar.enable_steady_tick(POLL_INTERVAL);
@@ -106,6 +107,7 @@ async fn follow(client: &Client, url: &str, run: &str, bar: &ProgressBar) -> Res
 }
 
 fn print_check(checked: &FileCheckResponse, printer: &mut Printer) -> Result<(), Failure> {
+    printer.record("check", checked);
     let amount = yuan(checked.sums.amount_fen);
     let fees = yuan(checked.sums.fee_fen);
     printer.line(format!("{} lines, {amount} yuan, fees {fees}; nothing was stored", checked.lines));
@@ -117,6 +119,7 @@ fn print_check(checked: &FileCheckResponse, printer: &mut Printer) -> Result<(),
 
 fn print_run(accepted: &FileImportResponse, run: &RunResponse, printer: &mut Printer) -> Result<(), Failure> {
     let RunResponse { run_id: id, counterparty: party, day, status, .. } = run;
+    printer.record("run", run);
     if accepted.repeated {
         printer.line(format!("this file was already imported as version {}", accepted.version));
     }

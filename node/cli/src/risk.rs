@@ -1,4 +1,4 @@
-//! `mpss risk backtest`: starts a backtest, shows its progress, and prints the result.
+//! `mpss admin risk backtest`: starts a backtest, shows its progress, and prints the result.
 
 use std::time::Duration;
 
@@ -16,11 +16,12 @@ use super::staff::OperatorClient;
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) fn run(command: &RiskSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    let RiskSubcommand::Backtest { file, from, to, operator } = command;
+    let RiskSubcommand::Backtest { file, first_day, last_day, options } = command;
+    let node = OperatorClient::reporting(options, printer)?;
     let policy_file =
         std::fs::read_to_string(file).map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
-    let node = OperatorClient::of(operator)?;
-    let request = RiskBacktestRequest { policy_file, from: from.to_string().into(), to: to.to_string().into() };
+    let request =
+        RiskBacktestRequest { policy_file, from: first_day.to_string().into(), to: last_day.to_string().into() };
     let number = node.call(&risk::start_backtest(&request))?.number;
     let style = ProgressStyle::with_template("reading the journal {wide_bar} {pos}%").expect("a valid template");
     let bar = ProgressBar::new(100).with_style(style);
@@ -35,6 +36,7 @@ pub(super) fn run(command: &RiskSubcommand, printer: &mut Printer) -> Result<(),
     if backtest.status != BacktestStatus::Done {
         return Err(Failure::check(format!("backtest {number} was stopped by a later one; run it again")));
     }
+    printer.record("backtest", &backtest);
     print(&backtest, printer);
     Ok(())
 }

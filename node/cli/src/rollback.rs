@@ -1,4 +1,4 @@
-//! The part of the output of `mpss restore` that says what is rolled back, fenced and held.
+//! The part of the output of `mpss backup restore` that says what is rolled back, fenced and held.
 
 use mpss_cluster::backup::RestoreReport;
 
@@ -23,7 +23,7 @@ pub(super) fn describe(restored: RestoreReport) -> Vec<String> {
             .to_owned(),
     );
     lines.push(
-        "closed: the province serves only staff until two users open it, at least ten minutes after the old group has stopped; once the nodes run, invite them with `mpss user recover NAME`"
+        "closed: the province serves only staff until two users open it, at least ten minutes after the old group has stopped; once the nodes run, invite them with `mpss admin user recover NAME`"
             .to_owned(),
     );
     lines

@@ -18,7 +18,7 @@ pub(super) fn only<T>(kind: &str, name: &str, mut matches: Vec<T>, id: fn(&T) ->
         let ids: Vec<&str> = matches.iter().map(id).collect();
         return Err(Failure::usage(format!("{name:?} is ambiguous; give one of the ids {}", ids.join(", "))));
     }
-    matches.pop().ok_or_else(|| Failure::check(format!("{name:?} was not found; see `mpss {kind} list`")))
+    matches.pop().ok_or_else(|| Failure::check(format!("{name:?} was not found; see `mpss sales {kind} list`")))
 }
 
 fn cell(row: &Value, pointer: &str) -> String {

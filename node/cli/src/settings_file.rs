@@ -1,4 +1,4 @@
-//! Settings files as `mpss init`, `mpss install` and `mpss join group` edit them.
+//! Settings files as `mpss init`, `mpss node install` and `mpss node join` edit them.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -45,7 +45,7 @@ const COMMENTS: [(&str, &str); 9] = [
     ("nation", "With directory = \"national\", other provinces' addresses come from the national platform."),
     ("password.peppers", "If a pepper is lost, no password verifies."),
     ("portal", "The subscriber portal."),
-    ("tls", "The province's CA and the server certificate. `mpss install` sets this path."),
+    ("tls", "The province's CA and the server certificate. `mpss node install` sets this path."),
     ("auth", "Development mode has no TLS for callers, and built-in users with well-known tokens."),
 ];
 

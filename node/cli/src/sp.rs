@@ -1,4 +1,4 @@
-//! `mpss sp`.
+//! `mpss sales sp`.
 
 use mpss_client::{Request, SetKeyRequest, SpResponse, endpoints};
 use mpss_domain::SpId;

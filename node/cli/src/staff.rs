@@ -1,4 +1,4 @@
-//! `mpss permissions`, `login`, `user` and `token`, and the client that the commands of staff and channels share.
+//! `mpss login`, the commands for users, tokens and permissions, and the client that the commands of staff and channels share.
 
 use std::io::IsTerminal;
 use std::path::Path;
@@ -15,36 +15,52 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::arguments::staff::{
-    GrantArguments, OperatorArguments, StaffArguments, StaffSubcommand, TokenSubcommand, UserSubcommand,
+    AdminSubcommand, GrantArguments, OperatorArguments, ReportArguments, SalesSubcommand, StaffArguments,
+    StaffSubcommand, TokenSubcommand, UserSubcommand,
 };
 use super::group::body_of;
 use super::rows::table;
-use super::{Failure, Printer, account, approval, client_runtime, error_chain, product, sp, staff_link};
+use super::{Failure, Printer, account, api, approval, client_runtime, error_chain, product, sp, staff_link};
 
 /// Interval between two reads of a record that a command waits for.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) fn run(command: &StaffSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     match command {
-        StaffSubcommand::Permissions { role, json } => permissions(role.as_deref(), *json, printer),
         StaffSubcommand::Login { url, province, name, ca, json } => {
             printer.set_json(*json);
             login(url, *province, name, ca, printer)
         }
-        StaffSubcommand::User { options, action } => user(options, action, printer),
-        StaffSubcommand::Token { options, action } => token(options, action, printer),
-        StaffSubcommand::Sp { options, action } => sp::run(&connect(options, printer)?, action, options.wait, printer),
-        StaffSubcommand::Product { options, action } => {
-            product::run(&connect(options, printer)?, action, options.wait, printer)
-        }
         StaffSubcommand::Approval { options, action } => {
             approval::run(&connect(options, printer)?, action, options.wait, printer)
         }
-        StaffSubcommand::Numbers { options, action } => super::numbers::run(options, action, printer),
-        StaffSubcommand::Policy { options, action } => super::policy::run(options, action, printer),
-        StaffSubcommand::Account(action) => account::run(action, printer),
-        StaffSubcommand::Audit { operator, action } => super::audit::run(operator, action, printer),
+        StaffSubcommand::Api { options, action } => api::run(connect(options, printer)?, action, options.wait, printer),
+        StaffSubcommand::Admin(command) => match command {
+            AdminSubcommand::User { options, action } => user(options, action, printer),
+            AdminSubcommand::Token { options, action } => token(options, action, printer),
+            AdminSubcommand::Permissions { role, json } => permissions(role.as_deref(), *json, printer),
+            AdminSubcommand::Policy { options, action } => super::policy::run(options, action, printer),
+            AdminSubcommand::Numbers { options, action } => super::numbers::run(options, action, printer),
+            AdminSubcommand::Audit { options, action } => super::audit::run(options, action, printer),
+            AdminSubcommand::Risk(action) => super::risk::run(action, printer),
+        },
+        StaffSubcommand::Sales(command) => match command {
+            SalesSubcommand::Sp { options, action } => {
+                sp::run(&connect(options, printer)?, action, options.wait, printer)
+            }
+            SalesSubcommand::Product { options, action } => {
+                product::run(&connect(options, printer)?, action, options.wait, printer)
+            }
+            SalesSubcommand::Account(action) => account::run(action, printer),
+        },
     }
+}
+
+/// Returns the URL in `--url`, without a final slash.
+pub(super) fn url_of(operator: &OperatorArguments) -> Result<&str, Failure> {
+    let url = operator.url.as_ref().filter(|url| url.starts_with("https://") || url.starts_with("http://"));
+    url.map(|url| url.trim_end_matches('/'))
+        .ok_or_else(|| Failure::usage("--url or MPSS_URL must be https://host:port: see `mpss login --help`"))
 }
 
 /// Applies `--json`, and returns a client of the node in `--url`.
@@ -62,10 +78,14 @@ pub(super) struct OperatorClient {
 
 impl OperatorClient {
     pub(super) fn of(operator: &OperatorArguments) -> Result<Self, Failure> {
-        let url = operator.url.as_ref().filter(|url| url.starts_with("https://") || url.starts_with("http://"));
-        let url =
-            url.ok_or_else(|| Failure::usage("--url or MPSS_URL must be https://host:port: see `mpss login --help`"))?;
-        Self::new(url, staff_link::client(url)?)
+        let url = url_of(operator)?;
+        Self::new(url, staff_link::client(url, &operator.credentials)?)
+    }
+
+    /// Applies `--json`, and returns a client of the node in `--url`.
+    pub(super) fn reporting(options: &ReportArguments, printer: &mut Printer) -> Result<Self, Failure> {
+        printer.set_json(options.json);
+        Self::of(&options.operator)
     }
 
     pub(super) fn new(url: &str, client: Client) -> Result<Self, Failure> {
@@ -313,7 +333,7 @@ fn user(options: &StaffArguments, action: &UserSubcommand, printer: &mut Printer
         if matches!(action, UserSubcommand::Recover { .. }) && failure.message.ends_with("(user_not_found)") {
             failure.message.push_str(
                 "\nThis province already has its first users: their invitations are in DIR/invitations of `mpss init`. \
-                 A security officer adds others with `mpss user add`.",
+                 A security officer adds others with `mpss admin user add`.",
             );
         }
         failure

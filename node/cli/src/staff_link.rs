@@ -1,4 +1,5 @@
-//! The command line's link to the operator listener: TLS with the CA in `MPSS_CA`, and the credential in `MPSS_TOKEN`.
+//! The command line's link to the operator listener: TLS with the CA of `--ca`, and the credential in `--token-file` or
+//! `MPSS_TOKEN`.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,9 +15,10 @@ use mpss_server::development::{authorization, default_token};
 use parking_lot::Mutex;
 use serde_json::json;
 
-use super::arguments::staff::NODE_CA;
+use super::arguments::staff::CredentialArguments;
 use super::exit::{Failure, error_chain};
 use super::secret_files::pepper;
+use super::staff::read_secret;
 
 struct StaffLink {
     province: ProvinceId,
@@ -48,16 +50,21 @@ impl NodeLink for PlainLink {
 }
 
 /// Creates a client for `url`.
-pub(super) fn client(url: &str) -> Result<Client, Failure> {
+pub(super) fn client(url: &str, credentials: &CredentialArguments) -> Result<Client, Failure> {
     if url.starts_with("http://") {
         return Ok(Client::new(&pepper()[..32], Arc::new(PlainLink)));
     }
-    let token = std::env::var("MPSS_TOKEN").unwrap_or_default();
+    let token = token_of(credentials)?;
     let (province, _) = issuer_of(&token).ok_or_else(|| {
-        Failure::usage(format!("MPSS_TOKEN has no session or token for {url}: see `mpss login --help`"))
+        let source = if credentials.token_file.is_some() { "--token-file" } else { "MPSS_TOKEN" };
+        Failure::usage(format!("{source} has no session or token for {url}: see `mpss login --help`"))
     })?;
-    let ca = std::env::var_os("MPSS_CA").unwrap_or_else(|| NODE_CA.into());
-    with_ca(url, province, Some(token), Path::new(&ca))
+    with_ca(url, province, Some(token), &credentials.ca)
+}
+
+/// Returns the session or token; empty if there is none.
+pub(super) fn token_of(credentials: &CredentialArguments) -> Result<String, Failure> {
+    credentials.token_file.as_deref().map_or_else(|| Ok(std::env::var("MPSS_TOKEN").unwrap_or_default()), read_secret)
 }
 
 /// Creates a client for a listener of `province` that trusts the certificates in the file `ca`.
@@ -158,7 +165,8 @@ mod tests {
             // Closing it now could reset the connection before the client has read the alert.
             stream
         });
-        let client = client(&urls[0]).expect("a client");
+        let client =
+            client(&urls[0], &CredentialArguments { ca: "unused".into(), token_file: None }).expect("a client");
         let response = Box::pin(client.send(&urls, &endpoints::health())).await.expect("a final response");
         assert_eq!(response.attempts, 1);
         assert!(response.text("detail").contains("use https://"), "{response}");

@@ -1,16 +1,14 @@
-//! `mpss scrub`, `mpss accept-loss` and `mpss statistics`.
+//! `mpss data scrub`, `mpss data accept-loss` and `mpss data rebuild-statistics`.
 
 use std::time::{Duration, Instant};
 
 use mpss_client::{AcceptLossesRequest, OffsetRange, StorageResponse, byte_size, endpoints};
 use serde_json::json;
 
-use super::arguments::storage::{StatisticsSubcommand, StorageSubcommand};
+use super::arguments::storage::StorageSubcommand;
 use super::exit::Failure;
 use super::printer::{Align, Printer, Table};
 use super::staff::OperatorClient;
-use super::staff_link;
-use super::status::check_url;
 use super::target::Target;
 
 /// Interval between two reads of a scrub's progress.
@@ -26,10 +24,12 @@ pub(super) fn run(command: &StorageSubcommand, printer: &mut Printer) -> Result<
             printer.set_json(arguments.json);
             run_scrub(&Target::of(arguments)?, printer)
         }
-        StorageSubcommand::AcceptLoss { url, reason, ranges } => {
-            check_url(url)?;
-            let node = OperatorClient::new(url, staff_link::client(url)?)?;
+        StorageSubcommand::AcceptLoss { options, reason, ranges } => {
+            let node = OperatorClient::reporting(options, printer)?;
             accept_loss(&node, &node.call(&endpoints::storage())?, ranges, reason, printer)
+        }
+        StorageSubcommand::RebuildStatistics(options) => {
+            statistics(&OperatorClient::reporting(options, printer)?, printer)
         }
     }
 }
@@ -41,10 +41,7 @@ pub(super) fn run_scrub(node: &Target, printer: &mut Printer) -> Result<(), Fail
 }
 
 /// Rebuilds a node's statistics, prints the progress on standard error, and then the digests.
-pub(super) fn statistics(command: &StatisticsSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    let StatisticsSubcommand::Rebuild { url } = command;
-    check_url(url)?;
-    let node = OperatorClient::new(url, staff_link::client(url)?)?;
+fn statistics(node: &OperatorClient, printer: &mut Printer) -> Result<(), Failure> {
     let (mut status, mut progress_at) = (node.call(&endpoints::rebuild_statistics())?, Instant::now());
     let mut polls = 0;
     while status.digest.is_none() {
@@ -62,6 +59,7 @@ pub(super) fn statistics(command: &StatisticsSubcommand, printer: &mut Printer) 
             eprintln!("{} of {} batches read", status.batches_read, status.batches);
         }
     }
+    printer.record("statistics", &status);
     printer.line(format!("node {} has read {} batches", status.node, status.batches_read));
     if let Some((day, digest)) = status.stored_until.zip(status.stored_digest) {
         printer.line(format!("days until {day}: {digest}"));

@@ -10,6 +10,7 @@ use mpss_server::node::NodeTls;
 use serde::de::DeserializeOwned;
 
 use super::arguments::operation::NodeArguments;
+use super::arguments::staff::CredentialArguments;
 use super::group::body_of;
 use super::secret_files::pepper;
 use super::staff::settings_of;
@@ -32,15 +33,15 @@ pub(super) struct Target {
 
 impl Target {
     pub(super) fn of(arguments: &NodeArguments) -> Result<Self, Failure> {
-        Self::new(arguments.url.as_deref(), &arguments.config)
+        Self::new(arguments.url.as_deref(), &arguments.credentials, &arguments.config)
     }
 
     /// Creates a client of the node at `url`, or else of the node that `config` describes.
-    pub(super) fn new(url: Option<&str>, config: &Path) -> Result<Self, Failure> {
+    pub(super) fn new(url: Option<&str>, credentials: &CredentialArguments, config: &Path) -> Result<Self, Failure> {
         let runtime = client_runtime()?;
         if let Some(url) = url {
             check_url(url)?;
-            let client = staff_link::client(url)?;
+            let client = staff_link::client(url, credentials)?;
             return Ok(Self { url: url.trim_end_matches('/').to_owned(), client, settings: None, runtime });
         }
         if config.try_exists().is_ok_and(|exists| !exists) {

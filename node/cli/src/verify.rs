@@ -1,4 +1,4 @@
-//! `mpss verify`: checks this machine's node, or the data directories of stopped nodes, and repairs those from each other.
+//! `mpss data verify`: checks this machine's node, or the data directories of stopped nodes, and repairs those from each other.
 
 use std::path::PathBuf;
 

@@ -33,23 +33,23 @@ fn item(name: impl Into<String>, zh: impl Into<String>, en: impl Into<String>) -
 fn of_staff(state: &State, now: LogTime) -> Vec<GoLiveItem> {
     let operators: &[Role] =
         if state.province().is_national() { &[Role::National, Role::Operator] } else { &[Role::Operator] };
-    let needed: [(&[Role], &str, &str); 5] = [
-        (&[Role::Security], "新增用户", "a new user"),
-        (operators, "号段表、携号转网文件或节点变更", "a number plan, a port file or a change of nodes"),
-        (&[Role::Finance], "结算或调账", "a settlement or an adjustment"),
-        (&[Role::Compliance], "黑名单条目", "a blocklist entry"),
-        (&[Role::Service2], "退款或争议裁定", "a refund or a dispute's decision"),
+    let needed: [(&[Role], &str, &str, &str); 5] = [
+        (&[Role::Security], "安全管理员", "新增人员", "a new user"),
+        (operators, "运维人员", "号段表、携号转网文件或节点变更", "a number plan, a port file or a change of nodes"),
+        (&[Role::Finance], "财务人员", "结算或调账", "a settlement or an adjustment"),
+        (&[Role::Compliance], "合规专员", "黑名单条目", "a blocklist entry"),
+        (&[Role::Service2], "二线客服", "退款或争议裁定", "a refund or a dispute's decision"),
     ];
     let users: Vec<_> =
         state.staff_users().filter_map(|(name, _)| state.principal_of(Actor::User(*name), now)).collect();
-    let check = |(roles, zh, en): (&[Role], &str, &str)| {
+    let check = |(roles, role_zh, zh, en): (&[Role], &str, &str, &str)| {
         let role = roles[0].name();
         let count = users.iter().filter(|user| user.has_any(roles)).count();
         (count < 2).then(|| {
             item(
                 format!("role:{role}"),
-                format!("{role} 角色需要 2 名已激活用户，现有 {count} 名，无法复核{zh}。请激活已邀请的用户，或新增用户。"),
-                format!("The role {role} has {count} of 2 active users, so {en} cannot be approved. Open the pending invitations, or run `mpss user add`."),
+                format!("{role_zh}至少需要 2 名，现已激活 {count} 名，无法复核{zh}。请激活已邀请的人员，或新增员工。"),
+                format!("The role {role} has {count} of 2 active users, so {en} cannot be approved. Open the pending invitations, or run `mpss admin user add`."),
             )
         })
     };
@@ -65,7 +65,7 @@ fn of_tokens(state: &State, now: LogTime) -> Vec<GoLiveItem> {
         item(
             format!("token:{name}"),
             format!("令牌 {name} 的有效期至 {day}。请更换或吊销。"),
-            format!("The last day of the token {name} is {day}. Replace or revoke it with `mpss token`."),
+            format!("The last day of the token {name} is {day}. Replace or revoke it with `mpss admin token`."),
         )
     });
     expiring.collect()
@@ -89,7 +89,7 @@ fn of_finance(context: &Context, state: &State) -> Vec<GoLiveItem> {
     let items = [
         state.own_custody_account().is_none().then(|| item(
             "custody_account",
-            "未设置备付金账户，无法向商户付款，也无法接收省际清算款。请在策略中填写 accounting.custody_account。",
+            "未设置备付金账户，无法向商户付款，也无法接收省际清算款。请在“策略”的“备付金账户”中填写。",
             "Without a custody account, no merchant is paid and no other province can pay this one. Set accounting.custody_account in the policy.",
         )),
         sps_without(&|sp| state.agreement_on(sp, state.open_day()).is_some()).map(|names| item(
@@ -115,11 +115,11 @@ fn of_finance(context: &Context, state: &State) -> Vec<GoLiveItem> {
 fn of_phone_bill(context: &Context, state: &State) -> Option<GoLiveItem> {
     let (zh, en) = match (state.phone_bill_rail() == RailName::Ocs, context.rails.ocs.is_some()) {
         (true, false) => (
-            "策略 rails.phone_bill 已设为 ocs，但本节点未接入在线计费系统，话费支付将失败。请配置 ocs.address。",
+            "策略已指定由在线计费系统扣收话费，但本节点未接入该系统，话费支付将失败。请配置 `ocs.address`。",
             "The policy key rails.phone_bill is \"ocs\", but this node has no OCS, so payments by phone bill fail. Set ocs.address.",
         ),
         (false, true) => (
-            "已接入在线计费系统，但新的话费支付仍发往 ISMP。请将策略 rails.phone_bill 设为 ocs。",
+            "已接入在线计费系统，但新的话费支付仍发往 ISMP。请在“策略”的“话费扣款通道”中切换。",
             "An OCS is connected, but new payments by phone bill go to the ISMP. Set the policy key rails.phone_bill to \"ocs\".",
         ),
         _ => return None,
@@ -134,12 +134,12 @@ fn of_links(context: &Context, state: &State) -> Vec<GoLiveItem> {
     let items = [
         (is_province && !settings.has_sms_receipts() && settings.outbox.sms_url.is_empty()).then(|| item(
             "sms",
-            "未接入短信网关，用户无法开户。请配置 outbox.sms_url 或短信中心。",
+            "未接入短信网关，用户无法开户。请配置 `outbox.sms_url` 或短信中心。",
             "Without an SMS gateway, no subscriber can open an account. Set outbox.sms_url, or connect an SMSC.",
         )),
         (is_province && context.rails.ismp.is_none()).then(|| item(
             "ismp",
-            "未接入 ISMP，无法确定用户所在省，漫游商品不能销售。请配置 rails.ismp_url。",
+            "未接入 ISMP，无法确定用户所在省，漫游商品不能销售。请配置 `rails.ismp_url`。",
             "Without the ISMP, subscribers cannot be located, so roaming products are not sold. Set rails.ismp_url.",
         )),
         of_phone_bill(context, state).filter(|_| is_province),
@@ -150,8 +150,8 @@ fn of_links(context: &Context, state: &State) -> Vec<GoLiveItem> {
         )),
         (is_province && !is_detached && !state.follows_platform()).then(|| item(
             "nation",
-            "尚未收到全国平台下发的数据，没有全国性商品和全国黑名单。请执行 mpss join nation。",
-            "The national platform has sent nothing, so its products and blocklist are missing. Run `mpss join nation`.",
+            "尚未收到全国平台下发的数据，没有全国性商品和全国黑名单。请执行 `mpss ca join`。",
+            "The national platform has sent nothing, so its products and blocklist are missing. Run `mpss ca join`.",
         )),
     ];
     items.into_iter().flatten().collect()

@@ -4,6 +4,7 @@
 #![expect(clippy::disallowed_methods, reason = "these are the production implementations of the traits")]
 
 pub mod clock;
+mod cpu_usage;
 pub mod disk;
 pub mod handshake;
 mod memory_usage;
@@ -31,5 +32,5 @@ use crate::{Env, Spawner, Transport};
 pub fn env_over(data_dir: &Path, transport: Arc<dyn Transport>, spawner: Arc<dyn Spawner>) -> std::io::Result<Env> {
     let disk = FileDisk::open(data_dir)?;
     let env = Env::new(Arc::new(TokioClock::new()), Arc::new(OsRandom), spawner, Arc::new(disk), transport);
-    Ok(Env { memory_usage: memory_usage::of_self, ..env })
+    Ok(Env { memory_usage: memory_usage::of_self, cpu_usage: cpu_usage::of_self, ..env })
 }

@@ -382,7 +382,7 @@ async fn deliver_inbound(
     match simulator.send_inbound(&msisdn, &text).await {
         Some(response) => Json(response).into_response(),
         None => {
-            (StatusCode::CONFLICT, "start the simulator with --node and --config to send inbound SMS").into_response()
+            (StatusCode::CONFLICT, "start the simulator with --node-url and --config to send inbound SMS").into_response()
         }
     }
 }
@@ -431,7 +431,7 @@ async fn send_from_handset(
         |simulator: &SmsSimulator| simulator.smsc.lock().inboxes.get(&msisdn).map_or(0, |inbox| inbox.received);
     let before = received(&simulator);
     if simulator.send_inbound(&msisdn, &InboundSms { text: form.text, times: 1 }).await.is_none() {
-        return (StatusCode::CONFLICT, "start the simulator with --node and --config to send inbound SMS")
+        return (StatusCode::CONFLICT, "start the simulator with --node-url and --config to send inbound SMS")
             .into_response();
     }
     let replied = async {

@@ -1,4 +1,4 @@
-//! The development tools of `mpss`: `demo`, `bench`, `sandbox`, `sp-conformance`, `simulate` and `trial`.
+//! The development tools of `mpss`: `demo`, `bench`, `sandbox` and `simulate`.
 //! Each has a module of its name; [`run`] selects it.
 //!
 //! Start at `demo`, which shows how the others start nodes.

@@ -102,11 +102,11 @@ def test_close_certificates_verify_and_a_changed_one_is_refused(demo):
     expect("the nets", nets(demo, D), {"11": 1234, "44": 24_000 - 1234, "51": -24_000})
 
     def verify():
-        done = subprocess.run([demo.binary, "verify-close", *files, "--keys", "keys.json"], cwd=demo.directory, capture_output=True, text=True, timeout=TIMEOUT)
+        done = subprocess.run([demo.binary, "finance", "verify-close", *files, "--keys", "keys.json"], cwd=demo.directory, capture_output=True, text=True, timeout=TIMEOUT)
         return done.returncode, (done.stdout + done.stderr).splitlines()
 
     code, output = verify()
-    expect(f"mpss verify-close {output}", code, 0)
+    expect(f"mpss finance verify-close {output}", code, 0)
     name = f"44-{D1}.json"
     payload = bytearray(decoded(files[name]["payload"]))
     payload[re.search(rb'_fen": ?[1-9]\d', payload).end() - 1] ^= 1
@@ -116,4 +116,4 @@ def test_close_certificates_verify_and_a_changed_one_is_refused(demo):
     code, errors = verify()
     blamed = [line for line in errors if line not in output and any(file in line for file in files)]
     if code != 1 or not blamed or not all(name in line for line in blamed):
-        raise CheckFailed(f"mpss verify-close must exit 1 and blame {name} alone: {code} {errors}")
+        raise CheckFailed(f"mpss finance verify-close must exit 1 and blame {name} alone: {code} {errors}")

@@ -79,7 +79,7 @@ def test_samples_that_add_up_are_read_with_equal_balances_and_sums(mpss, tmp_pat
     counts, wrong, path = collections.Counter(), [], tmp_path / "sample"
     for name, layout, content in samples():
         path.write_bytes(content)
-        run = subprocess.run([mpss, "read-file", path, "--layout", layout], capture_output=True, text=True, timeout=300)
+        run = subprocess.run([mpss, "finance", "read-file", path, "--layout", layout], capture_output=True, text=True, timeout=300)
         ours = [[page[f"{key}_fen"] for key in ("opening", "credits", "debits", "closing")] for page in map(json.loads, run.stdout.splitlines())]
         theirs, is_read = peer_figures(layout, content), run.returncode == 0
         is_explained = run.returncode == 1 and re.search(r"line \d+.*: \S", run.stderr)

@@ -83,7 +83,7 @@ class Province:
 
     def wait_until_healthy(self):
         """Returns the status of each node, by number."""
-        status = self.on_node(min(self.processes), f"status --wait {TIMEOUT - 20}")
+        status = self.on_node(min(self.processes), f"status --wait {TIMEOUT - 20}s")
         return {node["node"]: node for node in status["nodes"]}
 
     def leader(self):
@@ -93,7 +93,7 @@ class Province:
         """Returns the JSON result. A replica that is late with its report causes a refusal, so that one is retried."""
 
         def attempt():
-            code, output, error = cli(self.mpss, f"drain --json --config {self.config(number)}")
+            code, output, error = cli(self.mpss, f"node drain --json --config {self.config(number)}")
             if code and "voters would be up" not in error:
                 raise CheckFailed(f"mpss drain: {error}")
             return code == 0 and json.loads(output)
@@ -103,15 +103,15 @@ class Province:
     def replace(self, dead, binary=None, wait=lambda join: join.child.wait(TIMEOUT)):
         """Replaces a node that is down by one at a new address, and returns the new number.
 
-        `wait` gets the process of `mpss join group`, and returns its exit code.
+        `wait` gets the process of `mpss node join`, and returns its exit code.
         """
         new = max(self.hosts) + 1
         self.hosts[new] = f"{self.network}.{new}"
-        line = f"join group --template {self.config(min(self.processes))} --host {self.hosts[new]} --replace {dead} --data-dir data-44-{new} --config {self.config(new)}"
+        line = f"node join --template {self.config(min(self.processes))} --host {self.hosts[new]} --replace {dead} --data-dir data-44-{new} --config {self.config(new)}"
         with Process([self.mpss, *line.split()], "join.log") as join:
             join.wait_for("the new configuration", Path(self.config(new)).exists)
             self.start(new, binary)
-            expect("the exit code of mpss join group", wait(join), 0)
+            expect("the exit code of mpss node join", wait(join), 0)
         return new
 
     @functools.cached_property

@@ -99,7 +99,7 @@ class Province:
 
     def install(self):
         for number in self.nodes:
-            self.run(f"install {self.directory}/nodes --node {number} --into {Path(self.config(number)).parent.absolute()}")
+            self.run(f"node install {self.directory}/nodes --node {number} --into {Path(self.config(number)).parent.absolute()}")
 
     def start(self):
         environment = {"MPSS_TEST_CLOCK_OFFSET_MS": str(self.clock.offset_s * 1000)}
@@ -133,7 +133,7 @@ class Province:
     def user(self, name):
         """Returns the environment of a command with the user's session."""
         if name not in self.sessions:
-            line, stdin = f"login {self.operator.url} --province {self.code} --name {name}", f"{STAFF_PASSWORD}\n{self.one_time_code(name)}\n"
+            line, stdin = f"login --url {self.operator.url} --province {self.code} --name {name}", f"{STAFF_PASSWORD}\n{self.one_time_code(name)}\n"
             exports = self.run(line, stdin=stdin, MPSS_CA=self.ca)[0]
             self.used_steps[name] = current_step() + 1
             self.sessions[name] = {"MPSS_CA": self.ca} | dict(word.split("=", 1) for word in shlex.split(exports)[1:])
@@ -152,7 +152,7 @@ class Province:
         self.request_ok(checker, f"POST /v1/approvals/{approval}/decision", {"approved": True})
 
     def channel(self, arguments):
-        token, pending = self.run(f"token channel {arguments}", **self.user("mei"))
+        token, pending = self.run(f"admin token channel {arguments}", **self.user("mei"))
         self.approve("bao", pending.split()[0])
         return token
 
@@ -178,7 +178,7 @@ class Province:
 
     def wait_for_routes(self):
         """Waits until each of the three groups reaches the other two."""
-        line = f"check nation --config {self.config(next(iter(self.nodes)))}"
+        line = f"node check-nation --config {self.config(next(iter(self.nodes)))}"
         until("all routes work", TIMEOUT, lambda: "6 of 6 routes work" in cli(self.mpss, line)[1])
 
     def close_cdr_file(self, billing):
@@ -193,7 +193,7 @@ class Province:
 
     def restore(self, directory):
         first, *others = self.nodes
-        restored = json.loads(self.run(f"restore --from {directory} --config {self.config(first)} --json")[0])
+        restored = json.loads(self.run(f"backup restore --from {directory} --config {self.config(first)} --json")[0])
         print(restored["summary"])
         for number, is_repeated in [*((other, False) for other in others), (first, True)]:
             result = json.loads(self.run(f"{restored['command'].removeprefix('mpss ')} --config {self.config(number)} --json")[0])
@@ -201,12 +201,12 @@ class Province:
 
     def open_items(self):
         """The open items by reference, with this province's claim, the other's, and the order's status."""
-        code, result, table = cli(self.mpss, f"clearing --since {SOLD_ON}T00:00:00+08:00 --json", **self.user("mei"))
+        code, result, table = cli(self.mpss, f"finance clearing --since {SOLD_ON}T00:00:00+08:00 --json", **self.user("mei"))
         print(table)
         others = json.loads(result)["others"]
         expect("the compared provinces", [(other["province"], other.get("older_difference")) for other in others], [("00", "0.00"), ("11", "0.00")])
         items = {item["reference"]: (item["our_claim"], item["their_claim"], item["order_status"]) for other in others for item in other["open"]}
-        expect("the exit code of mpss clearing", code, 1 if items else 0)
+        expect("the exit code of mpss finance clearing", code, 1 if items else 0)
         return items
 
 
@@ -311,7 +311,7 @@ def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation
     expect("a request of the app while the province is closed", (closed.status, "closed after a restore" in str(closed.body)), (503, True))
     for name in ("mei", "bao"):
         province.used_steps[name] = 0
-        province.enrol(name, re.search(r"https://\S+", province.run(f"user recover {name} --config {province.config(4)}")[0])[0])
+        province.enrol(name, re.search(r"https://\S+", province.run(f"admin user recover {name} --config {province.config(4)}")[0])[0])
     expected = {lost[0]: ("0.00", "-3.50", "order_not_found"), lost[1]: ("0.00", "3.50", "delivered")}
     expect("what the other province knows, while this one is closed", province.open_items(), expected)
     province.request_ok("mei", "POST /v1/restore/opening", {"reason": "nothing to repeat"}, checker="bao")
@@ -325,7 +325,7 @@ def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation
     reference = lost_payout["payout_reference"]
     release = {"lost_payouts": [{"payout_reference": reference, "counterparty": payee, "amount_fen": 350}]}
     Path("custody.csv").write_text(custody_statement(reference, 350))
-    province.run(f"recon custody.csv --node {province.operator.url}", **province.user("fang"))
+    province.run(f"finance recon custody.csv --url {province.operator.url}", **province.user("fang"))
     until("the alarm lists the lost payout", TIMEOUT, lambda: f"[]; lost payouts: [{reference} 3.50]" in str(province.request_ok("fang", "GET /v1/alarms")))
     province.request_ok("fang", "POST /v1/payout-hold/release", release, checker="lan")
     expect("the payout of the same day after the release", code_of(pay(settlement))[1], "nothing_to_settle")

@@ -95,7 +95,7 @@ class Reader(transcript.Reader):
             "10.44.0.1:8085": f"{province.hosts[1]}:{OPERATOR}",
             "10.0.0.1:8080": f"{self.hosts['00']}:{PUBLIC}",
             "S20261120020000000-44-00000": sp,
-            " Tea --channel": " 茶 --channel",
+            " Tea --public-url": " 茶 --public-url",
             "2026-11-23": str(self.today),
             "2026-12-01": str(self.today - timedelta(1)),
             "2027-01-01": str(self.today + timedelta(2)),
@@ -112,7 +112,7 @@ class Reader(transcript.Reader):
             self.others[-1].wait_for(f"{code} is ready", self.listener(code, PUBLIC).is_ready)
 
     def wait_for_routes(self):
-        until("all routes work", TIMEOUT, lambda: "6 of 6 routes work" in cli(self.province.mpss, "check nation --config 44/node-1.toml")[1])
+        until("all routes work", TIMEOUT, lambda: "6 of 6 routes work" in cli(self.province.mpss, "node check-nation --config 44/node-1.toml")[1])
 
     def sessions(self, prompt):
         return [(prompt, self.shells[prompt])]
@@ -140,7 +140,7 @@ class Reader(transcript.Reader):
     def do_wait_for_witnesses(self):
         def is_cosigned():
             shutil.rmtree("export", ignore_errors=True)
-            exported = cli(self.province.mpss, "audit export export", **self.users["shen"])[0] == 0
+            exported = cli(self.province.mpss, "admin audit export export", **self.users["shen"])[0] == 0
             return exported and all(f"— {code}.mpss.internal" in Path("export/checkpoints").read_text() for code in self.hosts)
 
         until("both witnesses have cosigned", TIMEOUT, is_cosigned)
@@ -160,7 +160,7 @@ class Reader(transcript.Reader):
     def do_close_day(self):
         """Restarts the nation a day and a half later. That ends all sessions, so shen continues with a token."""
         province, later = self.province, {"MPSS_TEST_CLOCK_OFFSET_MS": str(36 * 3_600_000)}
-        token = province.cli("token create archive --role auditor", **self.users["shen"])
+        token = province.cli("admin token create archive --role auditor", **self.users["shen"])
         while self.others:
             self.others.pop().kill()
         for number in province.hosts:

@@ -69,7 +69,7 @@ class Reader(production.Reader):
 
     def do_recover_users(self, machine, *names):
         for name in names:
-            self.screen = self.lab.machines[machine].run(f"sudo -u mpss mpss user recover {name} 2>&1")
+            self.screen = self.lab.machines[machine].run(f"sudo -u mpss mpss admin user recover {name} 2>&1")
             self.do_accept_recovery(name)
 
     def do_expect_failed_calls(self, amount):

@@ -66,7 +66,7 @@ def test_no_purchase_fails_while_nodes_are_replaced_upgraded_and_drained(mpss, c
                 for number in sorted(province.processes):
                     expect("the state version before the last node is upgraded", state_versions(), {NEW_STATE_VERSION - 1})
                     # A binary without the command is stopped without a drain.
-                    if cli(old_binary, "drain --help")[0] == 0:
+                    if cli(old_binary, "node drain --help")[0] == 0:
                         province.drain(number)
                     province.stop(number)
                     balancer.wait_until(number, "DOWN")
@@ -82,7 +82,7 @@ def test_no_purchase_fails_while_nodes_are_replaced_upgraded_and_drained(mpss, c
                 balancer.wait_until(leader, "DOWN")
                 until("the drained node has no clients", TIMEOUT, lambda: all(balancer.server(leader, backend)["scur"] == "0" for backend in BACKENDS))
                 load.wait_for(STEP)
-                province.on_node(leader, "undrain")
+                province.on_node(leader, "node undrain")
                 balancer.wait_until(leader, "UP")
 
         debited = debited_orders(balancer.public, accounts)

@@ -26,7 +26,7 @@ IMAGE, TOOLS_IMAGE = f"localhost/mpss:{VERSION}", f"localhost/mpss-tools:{VERSIO
 UNIT = ROOT / "deploy/systemd/mpss.service"
 # One node of three is enough: a node is ready and healthy before it has a leader.
 INIT = "init {directory} --hosts {network}.1,{network}.2,{network}.3"
-INSTALL = "install {directory}/nodes --node 1 --no-check"
+INSTALL = "node install {directory}/nodes --node 1 --no-check"
 # crun and podman's default limits do not work in every virtual machine.
 PODMAN = ["podman", "--runtime=runc"]
 CONFINED = ["--read-only", "--cap-drop=all", "--network=none", "--ulimit=nofile=4096:4096", "--ulimit=nproc=4096:4096"]

@@ -261,7 +261,7 @@ class Reader(transcript.Reader):
         self.wait_for_nation("all groups have certified the day", lambda printed: len(days(printed)) == len(GROUPS))
 
     def wait_for_nation(self, what, condition):
-        check = lambda: condition(self.lab.machines["cn1"].run("sudo -u mpss mpss check nation || true")) or time.sleep(1)
+        check = lambda: condition(self.lab.machines["cn1"].run("sudo -u mpss mpss node check-nation || true")) or time.sleep(1)
         until(what, transcript.COMMAND_SECONDS, check)
 
     def do_pay_next_day(self, name, amount):
@@ -287,23 +287,23 @@ class Reader(transcript.Reader):
 
     def do_remove_province(self, province, maker, checker):
         pages, form = self.console(maker, PLATFORM_CONSOLE), {"id": province, "reason": "leaves the nation"}
-        assert "/operations/disconnect_province" in self.submit(pages, "/nation")
-        self.submit(pages, "/operations/disconnect_province", **form)
+        assert "/tasks/disconnect_province" in self.submit(pages, "/nation")
+        self.submit(pages, "/tasks/disconnect_province", **form)
         if self.clock_offset_s:
             self.end_day()
         else:
             # A silent province need not certify the day.
             self.do_power_off(*fnmatch.filter(ADDRESSES, f"{GROUPS[province]}?"))
             self.wait_for_nation(f"{province} is silent", lambda printed: re.search(rf"{province} +silent", printed))
-        assert "/operations/remove_province" in self.submit(self.console(maker, PLATFORM_CONSOLE), "/nation")
-        self.request_and_approve(PLATFORM_CONSOLE, maker, checker, "/operations/remove_province", **form)
+        assert "/tasks/remove_province" in self.submit(self.console(maker, PLATFORM_CONSOLE), "/nation")
+        self.request_and_approve(PLATFORM_CONSOLE, maker, checker, "/tasks/remove_province", **form)
 
     def do_accept_recovery(self, name):
-        """Enrols with the link that `mpss user recover` has printed."""
+        """Enrols with the link that `mpss admin user recover` has printed."""
         self.enrol(name, re.search(r"https://\S+/operator/enrol\S+", self.screen)[0])
 
     def do_open_province(self, url, maker, checker):
-        page = self.submit(self.console(maker, url), "/operations?lang=en")
+        page = self.submit(self.console(maker, url), "/operator/approvals?lang=en")
         self.request_and_approve(url, maker, checker, link_to("Open the province[^<]*", page).partition("?")[0], reason="all is repeated")
 
     def do_power_off(self, *names):

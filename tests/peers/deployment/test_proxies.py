@@ -113,7 +113,7 @@ def test_staff_credentials_work_only_in_the_allowed_network(province, entrance):
     expect("a session on the internet", code_of(refusal), (403, "network_not_allowed"))
     assert f"operator.networks.staff does not contain {INTERNET}" in refusal.body["detail"]
 
-    link, approver_code = province.staff.approved(f"user add {entrance} --role finance", province.staff.an)
+    link, approver_code = province.staff.approved(f"admin user add {entrance} --role finance", province.staff.an)
     assert "invitation_unknown" in PageClient(internet).go(link[link.index("/operator") :]).body
     code = province.staff.enrol(entrance, link, approver_code)
     refusal = internet.request("POST /v1/staff-sessions", None, {"name": entrance, "password": STAFF_PASSWORD, "code": code})
@@ -199,5 +199,5 @@ def test_webhook_and_config_check_use_the_forward_proxy(province, merchant):
     assert f"CONNECT {merchant}" in province.forward_proxy.log.read_text()
     for password, is_refused in [("secret", False), ("wrong", True)]:
         environment = {"MPSS__OUTBOX__SMS_URL": f"https://{merchant}/", "MPSS__OUTBOUND__PROXY__PASSWORD": password}
-        report = "".join(cli(province.mpss, f"config check {province.config(1)}", **environment)[1:])
+        report = "".join(cli(province.mpss, f"config check --config {province.config(1)}", **environment)[1:])
         assert "outbox.sms_url" in report and ("tunnel" in report) == is_refused, report

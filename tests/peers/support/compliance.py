@@ -110,7 +110,7 @@ class Site(Province):
 
     def apply_policy(self, name, text, options=""):
         Path(name).write_text(text)
-        return self.approved(f"policy apply {name} {options}")
+        return self.approved(f"admin policy apply {name} {options}")
 
     def inbox(self, number):
         return json.dumps(self.smsc.request(f"GET /simulator/sms/{number}").body, ensure_ascii=False)

@@ -1,4 +1,4 @@
-"""The cases of `mpss sp-conformance`, and a run of all of them."""
+"""The cases of `mpss sandbox conformance`, and a run of all of them."""
 
 import re
 import socket
@@ -36,5 +36,5 @@ def expect_every_case_passes(mpss, workdir, *shop_command):
         Process([*shop_command, sandbox.ready_file], sandbox.directory / "shop.log") as shop,
     ):
         shop.wait_for("the shop listens", lambda: accepts_connections((host, FIRST_PORT)))
-        output = run(mpss, "sp-conformance", "--sandbox", sandbox.ready["url"], "--driver", f"{url}/driver", timeout=SUITE_TIMEOUT)
+        output = run(mpss, "sandbox", "conformance", sandbox.ready["url"], "--driver", f"{url}/driver", timeout=SUITE_TIMEOUT)
     assert re.search(f"^ready: {len(ALL_CASES)} of {len(ALL_CASES)} cases passed", output, re.MULTILINE), output

@@ -81,7 +81,7 @@ class Site:
         return ListenerClient(process.read_ready_file(f"{kind}.json")["url"], PROVINCE, None)
 
     def token(self, user, role):
-        return self.staff.cli(f"token create script-{uuid.uuid4().hex[:8]} --role {role}", **user)[0]
+        return self.staff.cli(f"admin token create script-{uuid.uuid4().hex[:8]} --role {role}", **user)[0]
 
     def start_day(self, day, at="09:00", without=None):
         self.ismp.request_ok("PUT /simulator/clock", None, {"at": f"{day}T{at}:00+08:00"})

@@ -1,4 +1,4 @@
--- An old payment system with :subscribers subscribers and as many ports, and the files that it writes for `mpss import`.
+-- An old payment system with :subscribers subscribers and as many ports, and the files that it writes for `mpss data import`.
 -- The tables `telecom` and `mobile` hold the province's blocks of numbers. Subscriber i has the password password_of(i).
 CREATE EXTENSION pgcrypto;
 

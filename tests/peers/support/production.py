@@ -55,7 +55,7 @@ class Staff:
 
     def __init__(self, mpss, code, operator, public):
         self.cli, self.code, self.operator, self.public = functools.partial(cli_ok, mpss), code, operator, public
-        first = lambda name: self.cli(f"user first {name} --config {code}/node-1.toml")[0]
+        first = lambda name: self.cli(f"admin user recover {name} --config {code}/node-1.toml")[0]
         self.totp_secrets, self.sessions = {}, {}
         for name in ("an", "bao"):
             self.login(name, self.enrol(name, first(name)))
@@ -80,13 +80,13 @@ class Staff:
         return code
 
     def login(self, name, code):
-        exports = self.cli(f"login {self.operator.url} --province {self.code} --name {name}", f"{STAFF_PASSWORD}\n{code}\n", MPSS_CA=CA)[0]
+        exports = self.cli(f"login --url {self.operator.url} --province {self.code} --name {name}", f"{STAFF_PASSWORD}\n{code}\n", MPSS_CA=CA)[0]
         user = dict(word.split("=", 1) for word in shlex.split(exports)[1:]) | {"MPSS_CA": CA}
         self.sessions[name] = time.monotonic(), user
         return user
 
     def invite(self, name, role):
-        return self.enrol(name, *self.approved(f"user add {name} --role {role}", self.an))
+        return self.enrol(name, *self.approved(f"admin user add {name} --role {role}", self.an))
 
     def add_user(self, name, role):
         return self.login(name, self.invite(name, role))
@@ -113,11 +113,11 @@ class Staff:
     @functools.cached_property
     def app(self):
         """The token of a channel, which `auth.verifying_channels` must list."""
-        return self.approved("token channel app", self.wei)[0]
+        return self.approved("admin token channel app", self.wei)[0]
 
     @functools.cached_property
     def agent(self):
-        return self.approved("token channel counter --daily-limit 100000.00", self.wei)[0]
+        return self.approved("admin token channel counter --daily-limit 100000.00", self.wei)[0]
 
     @functools.cached_property
     def reviewers(self):
@@ -165,7 +165,7 @@ class ProductionNation:
         root = self.cli(f"ca sign {' '.join(f'{code}.csr' for code in self.nodes)} --yes {ROOT_OPTIONS}")[0].split()[-1]
         self.start_day(day, "{code}/nodes/tls/{code}.pem")
         for code in self.nodes:
-            self.cli(f"join nation {code}.chain.pem --root {root} --config {code}/node-1.toml")
+            self.cli(f"ca join {code}.chain.pem --root {root} --config {code}/node-1.toml")
         self.wait_until_ready()
         self.staff = {code: Staff(mpss, code, self.client(code, 1, OPERATOR), self.client(code, 1)) for code in self.nodes}
 

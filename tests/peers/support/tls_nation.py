@@ -40,9 +40,9 @@ class Node:
         self.process = None
 
     def install(self, binary, source, options):
-        """Runs `mpss install` into a directory that stands for this node's /etc/mpss."""
+        """Runs `mpss node install` into a directory that stands for this node's /etc/mpss."""
         self.config = f"etc-{self.host}/node.toml"
-        run(binary, "install", source, "--into", f"etc-{self.host}", *options.split())
+        run(binary, "node", "install", source, "--into", f"etc-{self.host}", *options.split())
 
     def start(self, binary, environment):
         self.process = Process([binary, "serve", "--config", self.config], self.log, environment)
@@ -127,7 +127,7 @@ class Nation:
         run("cp", *requests.split(), "post")
         requests = " ".join(f"post/{code}.csr" for code in self.nodes)
         root = self.mpss(f"ca sign {requests} {ROOT_OPTIONS}", stdin="y\n" * len(self.nodes)).split()[-1]
-        self.run_in_each_province("join nation post/{code}.chain.pem --root " + root)
+        self.run_in_each_province("ca join post/{code}.chain.pem --root " + root)
 
     def run_in_each_province(self, line):
         """Runs a command in each province, whose nodes share a directory, and reloads the nodes."""
@@ -144,5 +144,5 @@ class Nation:
 
     def revoke(self, ca):
         fingerprint = re.search(r"SHA-256 (\w+)", self.mpss(f"ca show {ca}.chain.pem"))[1]
-        self.mpss(f"ca revoke 44 --since 2024-01-01T00:00:00Z --only {fingerprint} {ROOT_OPTIONS}", stdin="y\n")
+        self.mpss(f"ca revoke --province 44 --since 2024-01-01T00:00:00Z --fingerprint {fingerprint} {ROOT_OPTIONS}", stdin="y\n")
         self.run_in_each_province("ca crl import root/revoked.crl")

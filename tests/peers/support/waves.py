@@ -1,4 +1,4 @@
-"""The files of `mpss import`: their manifest, and millions of invented subscribers, which PostgreSQL would write too slowly."""
+"""The files of `mpss data import`: their manifest, and millions of invented subscribers, which PostgreSQL would write too slowly."""
 
 import csv
 import datetime

@@ -8,7 +8,7 @@ use mpss_tests::fixture::TestDir;
 use serde_json::Value;
 
 fn bench(dir: &Path, arguments: &str) -> Output {
-    let tiny = "bench --only node-down --accounts 1000 --sps 2 --connections 16 --seconds 4";
+    let tiny = "bench --only node-down --accounts 1000 --sps 2 --connections 16 --duration 4s";
     let arguments = tiny.split(' ').chain(arguments.split(' '));
     Command::new(binary::mpss()).current_dir(dir).args(arguments).output().expect("mpss starts")
 }
@@ -19,8 +19,8 @@ fn unusable_argument_is_rejected_before_any_measurement() {
     std::fs::create_dir_all(dir.path().join("used/province")).expect("a directory");
     for (arguments, error) in [
         ("--data-dir used", "--data-dir used: not empty"),
-        ("--json missing/a.json", "--json missing/a.json: name a file"),
-        ("--html used", "--html used: name a file"),
+        ("--json-report missing/a.json", "--json-report missing/a.json: name a file"),
+        ("--report used", "--report used: name a file"),
         ("--scale-accounts 2000", "--scale-accounts: use at least 10000"),
     ] {
         let output = bench(dir.path(), arguments);
@@ -34,7 +34,8 @@ fn unusable_argument_is_rejected_before_any_measurement() {
 fn mix_has_every_kind_of_request_and_leader_gets_half_of_the_connections_while_a_follower_is_down() {
     let dir = TestDir::create();
     let settings = "--set replication.election_min_ms=3000 --set replication.election_max_ms=4000";
-    let output = bench(dir.path(), &format!("--json a.json --data-dir data --days 2 --day-requests 200 {settings}"));
+    let output =
+        bench(dir.path(), &format!("--json-report a.json --data-dir data --days 2 --day-requests 200 {settings}"));
     assert!(output.status.success(), "{output:?}");
     let read = |name| std::fs::read_to_string(dir.path().join(name)).expect("the file exists");
     let report: Value = serde_json::from_str(&read("a.json")).expect("JSON");

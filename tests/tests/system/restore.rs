@@ -168,7 +168,7 @@ impl Province {
 /// Invites the built-in users who can open a restored province.
 async fn invite_openers(config: &str) {
     for name in ["wei", "yun", "an", "bao", "cai"] {
-        let recover = async || tried(&run(binary::mpss(), &["user", "recover", name, "--config", config]));
+        let recover = async || tried(&run(binary::mpss(), &["admin", "user", "recover", name, "--config", config]));
         until("an invitation", TIMEOUT, recover).await;
     }
 }
@@ -243,27 +243,32 @@ async fn province_is_restored_from_one_backup() {
     std::fs::write(&violations, format!("{before}[password.peppers]\n1 = \"{}{}", "ab".repeat(16), &after[32..]))
         .expect("settings");
     private(&violations);
-    let refused = printed(&run(binary::mpss(), &["restore", "--from", &backup, "--config", &violations]));
+    let refused = printed(&run(binary::mpss(), &["backup", "restore", "--from", &backup, "--config", &violations]));
     assert!(refused.contains("password.peppers.1 differs from"), "{refused}");
 
     for number in 1..=3 {
         let settings = province.file(&format!("node-{number}.toml"));
         let entry = reached.to_string();
-        let restored =
-            run(binary::mpss(), &["restore", "--from", &backup, "--config", &settings, "--to-entry", &entry]);
+        let restored = run(
+            binary::mpss(),
+            &["backup", "restore", "--from", &backup, "--config", &settings, "--until-entry", &entry],
+        );
         assert!(done(&restored).contains("start them"), "{}", printed(&restored));
         // The parent directory stands for its only backup.
         let parent = backups.to_str().expect("a plain path");
-        let repeated = run(binary::mpss(), &["restore", "--from", parent, "--config", &settings, "--to-entry", &entry]);
+        let repeated = run(
+            binary::mpss(),
+            &["backup", "restore", "--from", parent, "--config", &settings, "--until-entry", &entry],
+        );
         assert!(done(&repeated).contains("nothing has changed"), "{}", printed(&repeated));
-        let again = run(binary::mpss(), &["restore", "--from", &backup, "--config", &settings]);
+        let again = run(binary::mpss(), &["backup", "restore", "--from", &backup, "--config", &settings]);
         assert!(printed(&again).contains("not empty") && !again.status.success(), "{}", printed(&again));
     }
 
     let _nodes = province.start("log-again");
     until("the sign-in page explains the gate", TIMEOUT, async || {
         let (_, page) = get(&format!("{}/operator/sign-in?lang=en", province.url)).await?;
-        if page.contains("mpss user recover") { Ok(()) } else { Err(page) }
+        if page.contains("mpss admin user recover") { Ok(()) } else { Err(page) }
     })
     .await;
     assert_eq!(province.send("stale-user", opening(), 400..500).await["code"], "province_closed");
@@ -309,12 +314,12 @@ async fn survivor_that_was_behind_the_backup_is_restored_only_on_request() {
     let survivor = province.file("node-3");
     let restore = |options: &[&str]| {
         std::fs::remove_dir_all(province.file("node-1")).expect("its data directory");
-        let arguments = [&["restore", "--json", "--from", &survivor, "--config", &first], options].concat();
+        let arguments = [&["backup", "restore", "--json", "--from", &survivor, "--config", &first], options].concat();
         let result: Value = serde_json::from_str(&done(&run(binary::mpss(), &arguments))).expect("JSON");
         (result["from"] == survivor, result["entry"].as_u64() >= Some(sold))
     };
     assert_eq!(restore(&[]), (false, true), "the backup has the sale");
-    assert_eq!(restore(&["--only"]), (true, false));
+    assert_eq!(restore(&["--only-from"]), (true, false));
 }
 
 #[tokio::test]
@@ -353,8 +358,10 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
         let data_dir = province.file(&format!("node-{number}"));
         std::fs::rename(&data_dir, format!("{data_dir}-lost")).expect("moved aside");
         let (from, settings) = (province.file("node-1-lost"), format!("{data_dir}.toml"));
-        let listed =
-            done(&run(binary::mpss(), &["restore", "--from", &from, "--config", &settings, "--to-entry", &entry]));
+        let listed = done(&run(
+            binary::mpss(),
+            &["backup", "restore", "--from", &from, "--config", &settings, "--until-entry", &entry],
+        ));
         assert!(listed.contains(&format!("payout {reference} to {payee}: 3.50 yuan")), "{listed}");
         assert!(listed.contains(&lost_file) && listed.contains("held: payouts"), "{listed}");
     }
@@ -395,7 +402,7 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
         let data_dir = province.file(&format!("node-{number}"));
         std::fs::remove_dir_all(&data_dir).expect("its data directory");
         let (from, settings) = (province.file("node-1-lost"), format!("{data_dir}.toml"));
-        done(&run(binary::mpss(), &["restore", "--from", &from, "--config", &settings]));
+        done(&run(binary::mpss(), &["backup", "restore", "--from", &from, "--config", &settings]));
     }
     let _nodes = province.start_days_later("log-restored-again", 1);
     province.open_gate().await;
@@ -439,7 +446,7 @@ async fn restore_to_an_earlier_entry(harness: Harness<'_>) {
     let clearing = || {
         let (mut command, session) =
             (Command::new(binary::mpss()), cluster.credential(node.province_id(), "dev-auditor"));
-        command.args(["clearing", "--url", &format!("https://{}", node.operator)]);
+        command.args(["finance", "clearing", "--url", &format!("https://{}", node.operator)]);
         command.env("MPSS_CA", cluster.root_certificate()).env("MPSS_TOKEN", session);
         command.output().expect("mpss starts")
     };
@@ -454,7 +461,7 @@ async fn restore_to_an_earlier_entry(harness: Harness<'_>) {
     let (left, settings) = (cluster.dir().join("left"), node.config.clone());
     std::fs::rename(&node.data_dir, &left).expect("moved aside");
     let [left, settings] = [&left, &settings].map(|path| path.to_str().expect("a plain path"));
-    done(&run(binary::mpss(), &["restore", "--from", left, "--config", settings, "--to-entry", &entry]));
+    done(&run(binary::mpss(), &["backup", "restore", "--from", left, "--config", settings, "--until-entry", &entry]));
     node.process.start();
     cluster.ready(&node).await;
     let while_closed = printed(&clearing());
@@ -492,7 +499,8 @@ async fn timer_that_panics_on_every_replica_is_parked_until_it_is_released() {
     let log = stopped.log();
     let last = log.lines().last().expect("a fatal error");
     assert!(last.contains(&format!("in the timer Unfreeze({account})")) && last.contains("restore.md#"), "{log}");
-    let entry = log.split_once("mpss quarantine --entry ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+    let entry =
+        log.split_once("mpss data quarantine --entry ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
     let entry: u64 = entry.expect("the command");
     let first = nodes.iter().position(|node| node.name() == stopped.name()).expect("one of them") + 1;
     // The last node may not have learned that the entry is committed.
@@ -503,8 +511,9 @@ async fn timer_that_panics_on_every_replica_is_parked_until_it_is_released() {
         command.args(arguments).args(["--config", &province.file(&format!("node-{number}.toml"))]);
         printed(&command.env(MUTANT_VARIABLE, BUG).output().expect("mpss starts"))
     };
-    let quarantine =
-        |entry: u64, number| with_bug(&["quarantine", "--entry", &entry.to_string(), "--reason", "incident 7"], number);
+    let quarantine = |entry: u64, number| {
+        with_bug(&["data", "quarantine", "--entry", &entry.to_string(), "--reason", "incident 7"], number)
+    };
     let earlier = quarantine(entry - 1, first);
     assert!(earlier.contains("applies cleanly"), "{earlier}");
     for number in 1..=3 {
@@ -512,7 +521,7 @@ async fn timer_that_panics_on_every_replica_is_parked_until_it_is_released() {
         assert!(output.contains("quarantined: the timer Unfreeze") || output.contains("lacks entry"), "{output}");
     }
     assert!(quarantine(entry, first).contains("nothing has changed"));
-    let replayed = with_bug(&["verify", &province.file(&format!("node-{first}"))], first);
+    let replayed = with_bug(&["data", "verify", &province.file(&format!("node-{first}"))], first);
     assert!(replayed.contains("is intact"), "{replayed}");
 
     let nodes = province.start_with_mutant("log-quarantined", 1, BUG);
@@ -542,7 +551,7 @@ async fn status_names_a_task_that_keeps_panicking_while_purchases_go_on() {
             if is_reported { Ok(()) } else { Err(printed(&status)) }
         })
         .await;
-        done(&run(binary::mpss(), &["status", "--url", &province.url, "--wait", "60"]));
+        done(&run(binary::mpss(), &["status", "--url", &province.url, "--wait", "60s"]));
         assert!(nodes.iter().all(Process::is_running));
     }
 }

@@ -1,4 +1,4 @@
-//! A node as a service: notifications to systemd, `mpss health` and `mpss config check`.
+//! A node as a service: notifications to systemd, `mpss node health` and `mpss config check`.
 
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
@@ -42,7 +42,7 @@ async fn node_without_a_quorum_starts_and_feeds_the_watchdog_but_is_not_ready() 
         let output = run(Path::new("env"), &[&[variable.as_str(), mpss][..], arguments].concat());
         (output.status.code(), printed(&output))
     };
-    assert_eq!(command(&["health"]).0, Some(1), "the node is not running yet");
+    assert_eq!(command(&["node", "health"]).0, Some(1), "the node is not running yet");
 
     let socket = UnixDatagram::bind(directory.path().join("notify")).expect("a socket");
     socket.set_read_timeout(Some(TIMEOUT)).expect("a timeout");
@@ -60,8 +60,8 @@ async fn node_without_a_quorum_starts_and_feeds_the_watchdog_but_is_not_ready() 
     // The node blocks if its notifications are not read.
     let last_notifications = tokio::task::spawn_blocking(move || receive_until(&socket, "STOPPING=1"));
     for (arguments, code, expected) in [
-        (&["health"][..], 0, "node 1 of province 44 is alive"),
-        (&["health", "--ready"][..], 1, "is not ready"),
+        (&["node", "health"][..], 0, "node 1 of province 44 is alive"),
+        (&["node", "health", "--ready"][..], 1, "is not ready"),
         (&["config", "check"][..], 0, "the node is running and holds its ports"),
         (&["--version"][..], 0, concat!("mpss ", env!("CARGO_PKG_VERSION"), " (")),
     ] {

@@ -35,10 +35,10 @@ async fn settled(harness: Harness<'_>, province: &str, purchases: u64) -> Statis
     .await
 }
 
-/// Runs `mpss statistics rebuild`, and returns the digest of all figures.
+/// Runs `mpss data rebuild-statistics`, and returns the digest of all figures.
 fn rebuild(harness: Harness<'_>, node: &Node) -> String {
     let mut command = Command::new(binary::mpss());
-    command.args(["statistics", "rebuild"]).arg(format!("--url=https://{}", node.operator));
+    command.args(["data", "rebuild-statistics"]).arg(format!("--url=https://{}", node.operator));
     command.env("MPSS_TOKEN", harness.cluster.credential(node.province_id(), "dev-operator"));
     let output = command.env("MPSS_CA", harness.cluster.root_certificate()).output().expect("mpss starts");
     let text = printed(&output);

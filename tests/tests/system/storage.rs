@@ -162,7 +162,7 @@ impl<'a> Province<'a> {
     }
 
     fn verify(&self, options: &[&str]) -> Output {
-        let mut arguments = vec!["verify", "--config", self.nodes[0].config.to_str().expect("a plain path")];
+        let mut arguments = vec!["data", "verify", "--config", self.nodes[0].config.to_str().expect("a plain path")];
         arguments.extend_from_slice(options);
         arguments.extend(self.nodes.iter().map(|node| node.data_dir.to_str().expect("a plain path")));
         run(binary::mpss(), &arguments)

@@ -71,7 +71,7 @@ spec:
       initContainers:
         # Selects the settings of this pod by its host name.
         - name: install
-          args: [install, /run/secrets/mpss, --into, /run/mpss/etc, --no-check]
+          args: [node, install, /run/secrets/mpss, --into, /run/mpss/etc, --no-check]
           {{- include "mpss.container" . | nindent 10 }}
           volumeMounts:
             {{- with $.Values.secrets.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
@@ -79,7 +79,7 @@ spec:
             - {name: settings, mountPath: /run/mpss}
         {{- with .Values.restore.from }}
         - name: restore
-          args: {{ concat (list "restore" "--same-group" "--from" (printf "/var/backups/mpss/%s" .)) $.Values.restore.options | toJson }}
+          args: {{ concat (list "backup" "restore" "--same-group" "--from" (printf "/var/backups/mpss/%s" .)) $.Values.restore.options | toJson }}
           {{- include "mpss.container" $ | nindent 10 }}
           volumeMounts:
             {{- with $.Values.secrets.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
@@ -129,7 +129,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [/usr/bin/mpss, drain]
+                command: [/usr/bin/mpss, node, drain]
       volumes:
         {{- with .Values.secrets.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
         - name: secret

@@ -1,4 +1,4 @@
-//! A province's postings against other provinces, for `mpss clearing`. Another province gets only those against itself.
+//! A province's postings against other provinces, for `mpss finance clearing`. Another province gets only those against itself.
 
 use std::time::Duration;
 

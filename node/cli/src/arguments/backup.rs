@@ -1,4 +1,4 @@
-//! Arguments of `mpss verify`, `mpss backup` and `mpss restore`.
+//! Arguments of `mpss backup`, `mpss data verify` and `mpss data quarantine`.
 
 use std::path::PathBuf;
 
@@ -9,12 +9,12 @@ use clap::Args;
 #[group(multiple = false)]
 pub struct PointArguments {
     /// Stop at this time, given with its UTC offset: 2026-12-01T10:00:00+08:00
-    #[arg(long, value_name = "TIME")]
-    pub to: Option<String>,
+    #[arg(long, value_name = "TIME", value_parser = super::notation::time)]
+    pub until: Option<jiff::Timestamp>,
 
     /// Stop at this log index
     #[arg(long, value_name = "INDEX")]
-    pub to_entry: Option<u64>,
+    pub until_entry: Option<u64>,
 }
 
 /// Subcommands of `mpss backup`.
@@ -29,6 +29,12 @@ pub enum BackupSubcommand {
     ///
     /// Reads every file, rebuilds the state in memory and checks every row. Exits 0 if the backup is valid.
     Verify(VerifyArguments),
+    /// Restore a province after a majority of its replicas is lost
+    ///
+    /// Chooses the newest data among the backups in backup.dir and the sources in --from, and fills the empty data
+    /// directory of one initial member of a new group. It prints the command for the other members. The members may
+    /// have new numbers and addresses.
+    Restore(RestoreArguments),
 }
 
 /// Arguments of `mpss backup verify`.
@@ -36,14 +42,14 @@ pub enum BackupSubcommand {
 #[command(after_help = "\
 Examples:
   mpss backup verify --from /var/backups/mpss
-  mpss backup verify --config node-1.toml --from /backup/44-1-5f0c2d7e91a3b846 --to 2026-12-01T10:00:00+08:00")]
+  mpss backup verify --config node-1.toml --from /backup/44-1-5f0c2d7e91a3b846 --until 2026-12-01T10:00:00+08:00")]
 pub struct VerifyArguments {
     /// A backup, the directory backup.dir for its newest backup, or the data directory of a stopped replica
     #[arg(long, value_name = "DIR")]
     pub from: PathBuf,
 
     /// Configuration of a node of the province, for its disk.key; by default /etc/mpss/node.toml if that exists
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG")]
     pub config: Option<PathBuf>,
 
     /// The restore point; by default the end of the backup.
@@ -55,20 +61,20 @@ pub struct VerifyArguments {
     pub json: bool,
 }
 
-/// Arguments of `mpss restore`.
+/// Arguments of `mpss backup restore`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss restore
-  mpss restore --from /mnt/gd1/data --from /mnt/gd2/data
-  mpss restore --from /backup/44-1-5f0c2d7e91a3b846 --config node-1.toml --to 2026-12-01T10:00:00+08:00")]
+  mpss backup restore
+  mpss backup restore --from /mnt/gd1/data --from /mnt/gd2/data
+  mpss backup restore --from /backup/44-1-5f0c2d7e91a3b846 --config node-1.toml --until 2026-12-01T10:00:00+08:00")]
 pub struct RestoreArguments {
     /// The data directory of a surviving replica, a backup, or a directory of backups. May be repeated
     #[arg(long, value_name = "DIR")]
     pub from: Vec<PathBuf>,
 
-    /// Ignore backup.dir, even if it has newer data. --from with --to-entry implies this
-    #[arg(long, requires = "from")]
+    /// Ignore backup.dir, even if it has newer data. --from with --until-entry implies this
+    #[arg(long = "only-from", requires = "from")]
     pub only: bool,
 
     /// Ignore the backups of later groups than that of --from, so that all members choose the same source even if
@@ -77,7 +83,7 @@ pub struct RestoreArguments {
     pub same_group: bool,
 
     /// Configuration of the initial member whose data directory is filled
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     /// Restore from a damaged source if the damage does not affect the restored data
@@ -97,13 +103,13 @@ pub struct RestoreArguments {
     pub json: bool,
 }
 
-/// Arguments of `mpss verify`.
+/// Arguments of `mpss data verify`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss verify
-  mpss verify --config node-1.toml data-1
-  mpss verify --config node-1.toml --merge data-1 data-2 data-3 /backup/44-1-5f0c2d7e91a3b846")]
+  mpss data verify
+  mpss data verify --config node-1.toml data-1
+  mpss data verify --config node-1.toml --merge data-1 data-2 data-3 /backup/44-1-5f0c2d7e91a3b846")]
 pub struct VerifyDirectoriesArguments {
     /// Data directories of stopped nodes, and backups. They need the disk.key of --config
     #[arg(value_name = "DIR")]
@@ -118,11 +124,11 @@ pub struct VerifyDirectoriesArguments {
     pub node: super::operation::NodeArguments,
 }
 
-/// Arguments of `mpss quarantine`.
+/// Arguments of `mpss data quarantine`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss quarantine --entry 81234 --reason 'incident 2027-014'")]
+  mpss data quarantine --entry 81234 --reason 'incident 2027-014'")]
 pub struct QuarantineArguments {
     /// The log entry that the node's fatal error names
     #[arg(long, value_name = "N")]
@@ -133,7 +139,7 @@ pub struct QuarantineArguments {
     pub reason: String,
 
     /// Configuration of the stopped node
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     /// Print the result as one JSON object

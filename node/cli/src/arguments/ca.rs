@@ -1,4 +1,4 @@
-//! Arguments of `mpss ca`, `mpss join` and `mpss keys`.
+//! Arguments of `mpss ca`, `mpss node join`, and the commands for keys.
 
 use std::path::PathBuf;
 
@@ -24,13 +24,13 @@ pub enum CaSubcommand {
     /// Writes 44.key, which stays in the province, and 44.csr. An existing key is reused.
     Request {
         /// Province code: two digits of GB/T 2260
-        #[arg(long, value_name = "CODE", value_parser = super::province)]
+        #[arg(long, value_name = "CODE", value_parser = super::notation::province)]
         province: ProvinceId,
         /// Output directory
         #[arg(long, value_name = "DIR", default_value = ".")]
         dir: PathBuf,
         /// A node's configuration file, whose tls.file_key encrypts the key; needed if the secrets are sealed
-        #[arg(long, value_name = "FILE")]
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG")]
         config: Option<PathBuf>,
     },
     /// Sign the CSRs of provinces with the root CA
@@ -45,11 +45,31 @@ pub enum CaSubcommand {
         #[arg(long, value_name = "N", default_value_t = mpss_tls::CA_DAYS, value_parser = clap::value_parser!(u16).range(1..))]
         days: u16,
         /// Do not prompt for confirmation
-        #[arg(long)]
+        #[arg(short, long)]
         yes: bool,
         /// The root that signs.
         #[command(flatten)]
         root: RootArguments,
+    },
+    /// Join a nation: install the certificate chain from its root on all running nodes of the province
+    ///
+    /// Run it on one of their machines. The province and the other provinces then trust each other.
+    Join {
+        /// A file such as 44.chain.pem
+        #[arg(value_name = "CHAIN")]
+        chain: PathBuf,
+        /// Reject the chain unless the SHA-256 of its root's key or certificate has this prefix
+        #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
+        root: Option<String>,
+        /// The new CA key that the chain certifies; it replaces the old key
+        #[arg(long, value_name = "FILE")]
+        key: Option<PathBuf>,
+        /// Print the result as JSON
+        #[arg(long)]
+        json: bool,
+        /// The node's configuration file
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
+        config: PathBuf,
     },
     /// Show subject, issuer, expiry and key fingerprint of the certificates in a file or on a running node
     ///
@@ -58,28 +78,25 @@ pub enum CaSubcommand {
         /// A certificate chain, root.pem, issued.pem or any other PEM certificates; by default the node on this machine
         #[arg(value_name = "FILE")]
         file: Option<PathBuf>,
-        /// Operator listener of another node; authenticates with MPSS_TOKEN, or else with this machine's certificate
-        #[arg(long, value_name = "URL", conflicts_with = "file")]
-        node: Option<String>,
-        /// The node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
-        config: PathBuf,
+        /// The node whose certificates are shown if there is no file.
+        #[command(flatten)]
+        node: super::operation::NodeArguments,
     },
     /// Replace the CA of a running province and revoke the old one
     ///
     /// Run it three times on one of the province's machines. Each run prints what to fetch from the root.
     Rotate {
         /// Province code: two digits of GB/T 2260
-        #[arg(long, value_name = "CODE", value_parser = super::province)]
+        #[arg(long, value_name = "CODE", value_parser = super::notation::province)]
         province: ProvinceId,
         /// The node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
         config: PathBuf,
     },
     /// Issue a new server.pem, the certificate that the nodes present to browsers and other callers
     ///
     /// Run it where the directory of `mpss init` is, to renew the certificate or to change its names. Then repeat
-    /// `mpss install` on each host.
+    /// `mpss node install` on each host.
     Server(super::ServerArguments),
     /// Write NAME.pem, a staff user's second factor, valid until the user's next invitation
     User(ClientArguments),
@@ -90,16 +107,16 @@ pub enum CaSubcommand {
     /// Writes a new revoked.crl. This cannot be undone: the province then needs a new key.
     Revoke {
         /// Province code: two digits of GB/T 2260
-        #[arg(value_name = "CODE", value_parser = super::province)]
+        #[arg(long, value_name = "CODE", value_parser = super::notation::province)]
         province: ProvinceId,
         /// Time from which the key is untrusted, for the record: 2026-12-01T10:00:00+08:00
-        #[arg(long, value_name = "TIME")]
+        #[arg(long, value_name = "TIME", value_parser = super::notation::time)]
         since: jiff::Timestamp,
         /// Revoke only the CA whose key or certificate has a SHA-256 with this prefix
         #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
-        only: Option<String>,
+        fingerprint: Option<String>,
         /// Do not prompt for confirmation
-        #[arg(long)]
+        #[arg(short, long)]
         yes: bool,
         /// The root that revokes.
         #[command(flatten)]
@@ -119,38 +136,7 @@ pub enum CrlSubcommand {
         #[arg(value_name = "FILE")]
         file: PathBuf,
         /// The node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
-        config: PathBuf,
-    },
-}
-
-/// Subcommands of `mpss join`.
-#[derive(Debug, clap::Subcommand)]
-pub enum JoinSubcommand {
-    /// Add this machine to a running province
-    ///
-    /// On a new machine, run `mpss install nodes --join` first. The command writes this node's configuration with an
-    /// unused node number, waits until you have started the node, lets it catch up, and makes it a voter. On a machine
-    /// that has lost only its data, pass its old number as --replace. It is safe to interrupt and run again.
-    Group(JoinGroupArguments),
-    /// Install the certificate chain from the root on all running nodes of the province
-    ///
-    /// Run it on one of their machines. The province and the other provinces then trust each other.
-    Nation {
-        /// A file such as 44.chain.pem
-        #[arg(value_name = "CHAIN")]
-        chain: PathBuf,
-        /// Reject the chain unless the SHA-256 of its root's key or certificate has this prefix
-        #[arg(long, value_name = "SHA256", value_parser = fingerprint)]
-        root: Option<String>,
-        /// The new CA key that the chain certifies; it replaces the old key
-        #[arg(long, value_name = "FILE")]
-        key: Option<PathBuf>,
-        /// Print the result as JSON
-        #[arg(long)]
-        json: bool,
-        /// The node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
         config: PathBuf,
     },
 }
@@ -174,20 +160,6 @@ fn fingerprint(text: &str) -> Result<String, String> {
     digits.ok_or_else(|| "32 to 64 hex digits of a SHA-256, as `mpss ca show` or OpenSSL prints it".to_owned())
 }
 
-/// Subcommands of `mpss check`.
-#[derive(Debug, clap::Subcommand)]
-pub enum CheckSubcommand {
-    /// On a running node: make every province probe every other one, and print the routes that fail
-    Nation {
-        /// Print the result as JSON
-        #[arg(long)]
-        json: bool,
-        /// This node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
-        config: PathBuf,
-    },
-}
-
 /// Arguments for the client certificate of a staff user or a channel.
 #[derive(Debug, Args)]
 pub struct ClientArguments {
@@ -200,11 +172,11 @@ pub struct ClientArguments {
     #[arg(long, value_name = "N", default_value_t = 365, value_parser = clap::value_parser!(u16).range(1..=1_095))]
     pub days: u16,
     /// The node's configuration file
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
     pub config: PathBuf,
 }
 
-/// Arguments of `mpss join group`.
+/// Arguments of `mpss node join`.
 #[derive(Debug, Args)]
 pub struct JoinGroupArguments {
     /// A member's configuration file; by default template.toml beside --config
@@ -220,7 +192,7 @@ pub struct JoinGroupArguments {
     #[arg(long)]
     pub prepare: bool,
     /// A number that no replica has had; by default the group is asked for one
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
+    #[arg(long = "node", value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000_000))]
     pub number: Option<u32>,
     /// Print the result as JSON
     #[arg(long)]
@@ -232,31 +204,32 @@ pub struct JoinGroupArguments {
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// The new node's configuration file
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
     pub config: PathBuf,
 }
 
-/// Subcommands of `mpss keys`.
+/// The subcommands of `mpss secrets` for the keys of running nodes.
 #[derive(Debug, clap::Subcommand)]
 pub enum KeysSubcommand {
     /// On a node: list the versions of each key, the nodes that have and use them, and the effect of losing them
+    #[command(name = "keys")]
     List {
         /// Print the result as JSON
         #[arg(long)]
         json: bool,
         /// The node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
         config: PathBuf,
     },
     /// On a node: check the progress of a key rotation and print the next step; re-encrypts the vault
     Rotate {
-        /// Name of the key as shown by `mpss keys list`, such as vault or bank:icbc
+        /// Name of the key as shown by `mpss secrets keys`, such as vault or bank:icbc
         name: String,
         /// Print the result as JSON
         #[arg(long)]
         json: bool,
         /// The node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = NODE_SETTINGS)]
         config: PathBuf,
     },
 }

@@ -1,4 +1,4 @@
-//! Arguments of `mpss init`, `mpss install` and `mpss ca server`.
+//! Arguments of `mpss init`, `mpss node install` and `mpss ca server`.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -22,7 +22,7 @@ pub struct InitArguments {
     pub dir: PathBuf,
 
     /// Province code: two digits of GB/T 2260; by default 44, or that of --from
-    #[arg(long, value_name = "CODE", value_parser = super::province)]
+    #[arg(long, value_name = "CODE", value_parser = super::notation::province)]
     pub province: Option<ProvinceId>,
 
     /// IP address or DNS name of each node, usually three; by default three nodes run on this machine
@@ -81,12 +81,12 @@ pub struct InitArguments {
     pub json: bool,
 }
 
-/// Arguments of `mpss install`.
+/// Arguments of `mpss node install`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  sudo mpss install nodes             the node whose host is this machine
-  sudo mpss install nodes --join      a machine that replaces a node; then run mpss join group")]
+  sudo mpss node install nodes             the node whose host is this machine
+  sudo mpss node install nodes --join      a machine that replaces a node; then run mpss node join")]
 pub struct InstallArguments {
     /// The directory `nodes` from `mpss init`, a directory with the same files side by side, or a copy of /etc/mpss
     #[arg(value_name = "SOURCE")]
@@ -100,7 +100,7 @@ pub struct InstallArguments {
     #[arg(long, value_name = "DIR", default_value = "/etc/mpss")]
     pub into: PathBuf,
 
-    /// This machine is not an initial member: write template.toml for `mpss join group` instead of node.toml
+    /// This machine is not an initial member: write template.toml for `mpss node join` instead of node.toml
     #[arg(long)]
     pub join: bool,
 

@@ -1,23 +1,22 @@
-//! Arguments of `mpss config`, `mpss health`, `mpss completion` and `mpss man`.
+//! Arguments of `mpss config` and `mpss node health`.
 
 use std::path::PathBuf;
 
 use clap::Args;
 
-/// Subcommands for the machine that runs a node.
+/// Subcommands of `mpss config`.
 #[derive(Debug, clap::Subcommand)]
-pub enum MachineSubcommand {
-    /// Check a node's configuration and its machine
-    #[command(subcommand)]
-    Config(ConfigSubcommand),
-    /// Check that the node on this machine is alive, or ready
+pub enum ConfigSubcommand {
+    /// Check settings, secrets, certificates, ports, disks, the clock and the network, without starting the node
     ///
-    /// For the health checks of containers. Exits 0 if it is, and 1 otherwise.
-    Health(HealthArguments),
+    /// Changes nothing, and may run beside the node. Each warning and error has a remedy. A replica, province or
+    /// partner that does not respond is a warning. Exits 2 for an error in the settings, secrets or certificates, 1 for
+    /// any other error, and 0 if there are only warnings.
+    Check(LocalArguments),
     /// Print a script that completes commands and options in a shell
     #[command(after_help = "\
 Example:
-  mpss completion bash > /etc/bash_completion.d/mpss")]
+  mpss config completion bash > /etc/bash_completion.d/mpss")]
     Completion {
         /// The shell
         #[arg(value_enum)]
@@ -31,25 +30,19 @@ Example:
     },
 }
 
-/// Subcommands of `mpss config`.
-#[derive(Debug, clap::Subcommand)]
-pub enum ConfigSubcommand {
-    /// Check settings, secrets, certificates, ports, disks, the clock and the network, without starting the node
-    ///
-    /// Changes nothing, and may run beside the node. Each warning and error has a remedy. A replica, province or
-    /// partner that does not respond is a warning. Exits 2 for an error in the settings, secrets or certificates, 1 for
-    /// any other error, and 0 if there are only warnings.
-    Check {
-        /// The node's configuration file
-        #[arg(value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
-        file: PathBuf,
-        /// Print the findings as JSON
-        #[arg(long)]
-        json: bool,
-    },
+/// Arguments of a command that runs on a node's machine.
+#[derive(Debug, Args)]
+pub struct LocalArguments {
+    /// The node's configuration file
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    pub config: PathBuf,
+
+    /// Print the result as JSON
+    #[arg(long)]
+    pub json: bool,
 }
 
-/// Arguments of `mpss health`.
+/// Arguments of `mpss node health`.
 #[derive(Debug, Args)]
 pub struct HealthArguments {
     /// Check /readyz instead of /healthz: the node must be able to accept writes
@@ -57,7 +50,7 @@ pub struct HealthArguments {
     pub ready: bool,
 
     /// The node's configuration file
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     /// Print the result as JSON

@@ -1,4 +1,4 @@
-//! Arguments of `mpss import` and `mpss export`.
+//! Arguments of `mpss data import` and `mpss data export`.
 
 use std::path::PathBuf;
 
@@ -7,13 +7,13 @@ use clap::Args;
 use super::VerifyArguments;
 use super::staff::StaffArguments;
 
-/// Arguments of `mpss import`.
+/// Arguments of `mpss data import`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss import --check wave-1
-  mpss import --wait wave-1
-  mpss import --totals wave-1")]
+  mpss data import --check wave-1
+  mpss data import --wait wave-1
+  mpss data import --totals wave-1")]
 pub struct ImportArguments {
     /// The directory with manifest.toml, and with ported.csv, subscribers.csv, accounts.csv or sps.csv
     #[arg(required_unless_present = "cancel")]
@@ -40,12 +40,12 @@ pub struct ImportArguments {
     pub options: StaffArguments,
 }
 
-/// Arguments of `mpss export`.
+/// Arguments of `mpss data export`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss export --from /var/backups/mpss out
-  mpss export --from /var/backups/mpss --to 2026-12-01T00:00:00+08:00 out")]
+  mpss data export --from /var/backups/mpss out
+  mpss data export --from /var/backups/mpss --until 2026-12-01T00:00:00+08:00 out")]
 pub struct ExportArguments {
     /// The directory to write; it must be new or empty
     pub dir: PathBuf,

@@ -2,15 +2,17 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Parser};
-use mpss_domain::ProvinceId;
+use clap::{Args, CommandFactory, Parser};
 
+pub(super) mod api;
 mod backup;
 mod ca;
 mod clearing;
+pub(super) mod groups;
 mod init;
 pub(super) mod machine;
 pub(super) mod migration;
+pub mod notation;
 pub(super) mod numbers;
 pub(super) mod operation;
 pub(super) mod paths;
@@ -28,10 +30,7 @@ pub use backup::{
     BackupSubcommand, PointArguments, QuarantineArguments, RestoreArguments, VerifyArguments,
     VerifyDirectoriesArguments,
 };
-pub use ca::{
-    CaSubcommand, CheckSubcommand, ClientArguments, CrlSubcommand, JoinGroupArguments, JoinSubcommand, KeysSubcommand,
-    RootArguments,
-};
+pub use ca::{CaSubcommand, ClientArguments, CrlSubcommand, JoinGroupArguments, KeysSubcommand, RootArguments};
 pub use clearing::ClearingArguments;
 pub(super) use init::{Host, InitArguments, InstallArguments, ServerArguments};
 pub use operation::StatusArguments;
@@ -59,6 +58,12 @@ pub struct Arguments {
     pub subcommand: Subcommand,
 }
 
+/// Returns the definition of the command line.
+#[must_use]
+pub fn command() -> clap::Command {
+    groups::with_groups(Arguments::command())
+}
+
 /// The server and operator subcommands of `mpss`.
 #[derive(Debug, clap::Subcommand)]
 pub enum Subcommand {
@@ -67,38 +72,12 @@ pub enum Subcommand {
     /// For the machines in --hosts, or for three nodes on this machine. Validates all settings first, and prints the next
     /// steps.
     Init(InitArguments),
-    /// Install the files from `mpss init` on this machine
-    ///
-    /// Copies one node's settings, the secrets and the certificates to /etc/mpss, and checks them. It can be repeated:
-    /// it updates node.toml and server.pem, and never overwrites a different secret or a newer certificate chain.
-    Install(InstallArguments),
-    /// Create, sign, show and revoke the national and provincial certificate authorities (CAs)
-    #[command(subcommand)]
-    Ca(CaSubcommand),
-    /// Add this machine to a province, or this province to a nation
-    #[command(subcommand)]
-    Join(JoinSubcommand),
-    /// Change or seal the secrets in the files of `mpss init`
-    #[command(subcommand)]
-    Secrets(secrets::SecretsSubcommand),
-    /// List and rotate the keys of a province
-    #[command(subcommand)]
-    Keys(KeysSubcommand),
-    /// Check connectivity between provinces
-    #[command(subcommand)]
-    Check(CheckSubcommand),
-    /// Staff users, tokens, permissions and the audit log
-    #[command(flatten)]
-    Staff(staff::StaffSubcommand),
     /// Run a node
     ///
     /// Settings are layered: built-in defaults, then --config, then the environment (MPSS__SECTION__KEY=value). Prints
     /// one line when ready. SIGTERM or SIGINT shuts the node down gracefully: it completes requests in flight and
     /// rejects new ones. SIGHUP reloads tls.dir and renews the certificate.
     Serve(ServeArguments),
-    /// Checks of this machine, manual pages and shell completion
-    #[command(flatten)]
-    Machine(machine::MachineSubcommand),
     /// Show the health of nodes and groups
     ///
     /// Needs no quorum. Exits 1 if a node is unreachable or not ready, a province has no leader or lags, the books do
@@ -106,6 +85,50 @@ pub enum Subcommand {
     /// unaccepted loss, unrepaired damage, a failing backup or low disk space. Without --wait, it also exits 1 if a
     /// task has failed in the last ten minutes.
     Status(StatusArguments),
+    /// Check a node's configuration and machine; write shell completion and manual pages
+    #[command(subcommand)]
+    Config(machine::ConfigSubcommand),
+    /// Install, join, drain and probe a node; test its alarms and its routes to provinces
+    #[command(subcommand)]
+    Node(NodeSubcommand),
+    /// Create, sign, show and revoke certificates; join a province to a nation
+    #[command(subcommand)]
+    Ca(CaSubcommand),
+    /// Change and seal the secrets of a province, and rotate its keys
+    #[command(subcommand)]
+    Secrets(secrets::SecretsAndKeysSubcommand),
+    /// Back up a node, verify a backup, and restore a province
+    #[command(subcommand)]
+    Backup(BackupSubcommand),
+    /// Verify and repair stored data; import from and export to another system
+    #[command(subcommand)]
+    Data(DataSubcommand),
+    /// The commands of signed-in users
+    #[command(flatten)]
+    Staff(staff::StaffSubcommand),
+    /// Reconcile counterparties' files, compare clearing accounts, verify the day-end close
+    #[command(subcommand)]
+    Finance(FinanceSubcommand),
+}
+
+/// Subcommands of `mpss node`.
+#[derive(Debug, clap::Subcommand)]
+pub enum NodeSubcommand {
+    /// Install the files from `mpss init` on this machine
+    ///
+    /// Copies one node's settings, the secrets and the certificates to /etc/mpss, and checks them. It can be repeated:
+    /// it updates node.toml and server.pem, and never overwrites a different secret or a newer certificate chain.
+    Install(InstallArguments),
+    /// Add this machine to a running province
+    ///
+    /// On a new machine, run `mpss node install nodes --join` first. The command writes this node's configuration with an
+    /// unused node number, waits until you have started the node, lets it catch up, and makes it a voter. On a machine
+    /// that has lost only its data, pass its old number as --replace. It is safe to interrupt and run again.
+    Join(JoinGroupArguments),
+    /// Check that the node on this machine is alive, or ready
+    ///
+    /// For the health checks of containers. Exits 0 if it is, and 1 otherwise.
+    Health(machine::HealthArguments),
     /// Prepare a node for a stop, and wait until it is safe to stop
     ///
     /// /readyz fails at once, then the leadership moves, and after http.drain_grace_ms the node refuses clients and
@@ -113,89 +136,67 @@ pub enum Subcommand {
     Drain(operation::DrainArguments),
     /// Return a drained node to service, and wait until it is ready
     Undrain(operation::DrainArguments),
-    /// Test the delivery of alarms
-    #[command(subcommand)]
-    Alarm(AlarmSubcommand),
-    /// Scrubs and losses
-    #[command(flatten)]
-    Storage(storage::StorageSubcommand),
-    /// Maintain the business statistics of a running node
-    #[command(subcommand)]
-    Statistics(storage::StatisticsSubcommand),
+    /// Raise the alarm `test`, and wait until it is sent by webhook and SNMP
+    ///
+    /// The alarm is cleared about a minute later. Exits 1 if it is not sent within 90 s.
+    TestAlarm(staff::ReportArguments),
+    /// On a running node: make every province probe every other one, and print the routes that fail
+    CheckNation(machine::LocalArguments),
+}
+
+/// Subcommands of `mpss data`.
+#[derive(Debug, clap::Subcommand)]
+pub enum DataSubcommand {
     /// Check every byte of this machine's data, or check and repair the directories of stopped nodes
     ///
     /// Without DIR, checks the log, snapshots and journal of this node; a running node does that with a scrub, which
     /// also repairs. Lists each damaged file and range of records. Exits 1 if damage remains, 2 if a directory is of
     /// another kind or group, and 3 if one is in use or inaccessible.
     Verify(VerifyDirectoriesArguments),
-    /// Back up a node now, or verify a backup (setting backup.dir)
-    #[command(subcommand)]
-    Backup(BackupSubcommand),
-    /// Restore a province after a majority of its replicas is lost
+    /// Scrubs, losses and statistics
+    #[command(flatten)]
+    Storage(storage::StorageSubcommand),
+    /// Get a stopped replica past a log entry that stops all replicas
     ///
-    /// Chooses the newest data among the backups in backup.dir and the sources in --from, and fills the empty data
-    /// directory of one initial member of a new group. It prints the command for the other members. The members may
-    /// have new numbers and addresses.
-    Restore(RestoreArguments),
+    /// Makes the entry skip the command or timer that panics, and loses nothing that was acknowledged. Run it on each
+    /// replica. It refuses an entry that applies cleanly.
+    Quarantine(QuarantineArguments),
     /// Import ports, subscribers, accounts and SPs from another system into a running province
     ///
     /// Checks the files; one error refuses the import, and exits 1. Then requests the approval of finance, and for SPs of
     /// security. With --wait, or when run again after the approval, applies the rows and writes the new ids. Repeat it
     /// after any failure: it continues, and credits nothing twice.
     Import(migration::ImportArguments),
-    /// Write the files of `mpss import` from a backup, without passwords, names and documents
+    /// Write the files of `mpss data import` from a backup, without passwords, names and documents
     ///
     /// Rebuilds the state in memory, as `mpss backup verify` does. Also lists the open orders and the balances of closed
     /// accounts.
     Export(migration::ExportArguments),
-    /// Get a stopped replica past a log entry that stops all replicas
-    ///
-    /// Makes the entry skip the command or timer that panics, and loses nothing that was acknowledged. Run it on each
-    /// replica. It refuses an entry that applies cleanly.
-    Quarantine(QuarantineArguments),
-    /// Compare a province's clearing accounts with those of the other provinces
-    ///
-    /// Lists each order, transfer and award that two provinces have booked differently, for example after a restore.
-    /// The node asks each province for their common items. Changes nothing. Exits 1 if an item is open or a province is unreachable.
-    Clearing(ClearingArguments),
+}
+
+/// Subcommands of `mpss finance`.
+#[derive(Debug, clap::Subcommand)]
+pub enum FinanceSubcommand {
     /// Upload a counterparty's file for reconciliation and show the result
     ///
     /// Counterparty and day default to those in the file's total line or name. Exits 1 if the file is rejected;
     /// differences do not count as a failure.
     Recon(ReconArguments),
-    /// Try other thresholds of the suspicious patterns
-    #[command(subcommand)]
-    Risk(risk::RiskSubcommand),
     /// Print the content of a counterparty's file, offline
     ///
     /// Prints one JSON object for each page of a bank statement or, with --day, for each line. Exits 1 with line, column
     /// and reason if the file is rejected.
     ReadFile(ReadFileArguments),
+    /// Compare a province's clearing accounts with those of the other provinces
+    ///
+    /// Lists each order, transfer and award that two provinces have booked differently, for example after a restore.
+    /// The node asks each province for their common items. Changes nothing. Exits 1 if an item is open or a province is unreachable.
+    Clearing(ClearingArguments),
     /// Verify certificates of the day-end close, offline
     ///
     /// Checks signatures, the hash chain between days, sums, and that two provinces have signed the same position.
     /// Exits 1 and names the file if a check fails.
     VerifyClose(VerifyCloseArguments),
-}
-
-/// Subcommands of `mpss alarm`.
-#[derive(Debug, clap::Subcommand)]
-pub enum AlarmSubcommand {
-    /// Raise the alarm `test`, and wait until it is sent by webhook and SNMP
-    ///
-    /// The alarm is cleared about a minute later. Exits 1 if it is not sent within 90 s.
-    Test {
-        /// Operator listener of a node; in development mode, its public listener
-        #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
-        url: String,
-        /// Print the result as JSON
-        #[arg(long)]
-        json: bool,
-    },
-}
-
-fn province(code: &str) -> Result<ProvinceId, String> {
-    code.parse().map_err(|_| "two digits of GB/T 2260, such as 44 for Guangdong".to_owned())
 }
 
 /// Arguments of `mpss serve`.
@@ -207,7 +208,7 @@ Examples:
   MPSS__TELEMETRY__LOG=debug mpss serve --config node.toml")]
 pub struct ServeArguments {
     /// The node's configuration file (TOML)
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     /// Print every setting with its default and exit

@@ -1,13 +1,13 @@
-//! Arguments of `mpss numbers`.
+//! Arguments of `mpss admin numbers`.
 
 use std::path::PathBuf;
 
 use clap::Subcommand;
 
-/// Subcommands of `mpss numbers`.
+/// Subcommands of `mpss admin numbers`.
 #[derive(Debug, Subcommand)]
 pub enum NumbersSubcommand {
-    /// Print the number plan that ships with MPSS, offline: mpss numbers shipped > plan.csv
+    /// Print the number plan that ships with MPSS, offline: mpss admin numbers shipped > plan.csv
     Shipped,
     /// List the blocks with subscribers that a number plan would move or drop
     Check {

@@ -1,8 +1,10 @@
-//! Arguments of `mpss status`, `drain` and `undrain`, and those that choose a running node.
+//! Arguments of `mpss status`, `mpss node drain` and `mpss node undrain`, and those that choose a running node.
 
 use std::path::PathBuf;
 
 use clap::Args;
+
+use super::notation::{milliseconds, seconds};
 
 /// Arguments of a command for one running node.
 #[derive(Debug, Args)]
@@ -12,8 +14,12 @@ pub struct NodeArguments {
     #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
     pub url: Option<String>,
 
+    /// The credential for --url.
+    #[command(flatten)]
+    pub credentials: super::staff::CredentialArguments,
+
     /// This node's configuration file, used if there is no URL
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     /// Print the result as JSON
@@ -21,13 +27,13 @@ pub struct NodeArguments {
     pub json: bool,
 }
 
-/// Arguments of `mpss drain` and `mpss undrain`.
+/// Arguments of `mpss node drain` and `mpss node undrain`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss drain                                    on a node: that node
-  mpss drain 2 --url https://10.44.0.1:8085     node 2, through any node of its group
-  mpss undrain 2")]
+  mpss node drain                                    on a node: that node
+  mpss node drain 2 --url https://10.44.0.1:8085     node 2, through any node of its group
+  mpss node undrain 2")]
 pub struct DrainArguments {
     /// Number of the node; by default the node of --config
     #[arg(value_name = "NODE")]
@@ -52,8 +58,12 @@ pub struct StatusArguments {
     #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
     pub url: Vec<String>,
 
+    /// The credential for --url.
+    #[command(flatten)]
+    pub credentials: super::staff::CredentialArguments,
+
     /// This node's configuration file, used if there is no URL
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     /// Also show the other provinces. On a node, each of their nodes is probed; with a URL, the links are shown as the
@@ -65,20 +75,21 @@ pub struct StatusArguments {
     #[arg(long)]
     pub json: bool,
 
-    /// Wait until there is no problem, for at most this many seconds
-    #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "300", conflicts_with = "watch")]
+    /// Wait until there is no problem, for at most this time; by default 5m
+    #[arg(long, value_name = "DURATION", num_args = 0..=1, default_missing_value = "5m", conflicts_with = "watch")]
+    #[arg(value_parser = seconds(0..=86_400))]
     pub wait: Option<u64>,
 
-    /// Refresh every --interval-ms until Ctrl-C
+    /// Refresh every --interval until Ctrl-C
     #[arg(long)]
     pub watch: bool,
 
-    /// Refresh interval with --watch and --wait, in ms
-    #[arg(long, value_name = "MS", default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(100..))]
+    /// Refresh interval with --watch and --wait
+    #[arg(long = "interval", value_name = "DURATION", default_value = "1s", value_parser = milliseconds(100..=3_600_000))]
     pub interval_ms: u64,
 
-    /// Timeout of each request, in ms
-    #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
+    /// Timeout of each request
+    #[arg(long = "timeout", value_name = "DURATION", default_value = "3s", value_parser = milliseconds(1..=3_600_000))]
     pub timeout_ms: u64,
 
     /// Largest lag of a replica behind its leader that counts as healthy, in log entries

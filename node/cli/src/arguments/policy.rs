@@ -1,13 +1,13 @@
-//! Arguments of `mpss policy`.
+//! Arguments of `mpss admin policy`.
 
 use std::path::PathBuf;
 
 use clap::Subcommand;
 
-/// Subcommands of `mpss policy`.
+/// Subcommands of `mpss admin policy`.
 #[derive(Debug, Subcommand)]
 pub enum PolicySubcommand {
-    /// Print the active policy as commented TOML: mpss policy show > policy.toml
+    /// Print the active policy as commented TOML: mpss admin policy show > policy.toml
     ///
     /// Lists the scheduled changes on standard error, including the national ones that this province can decline.
     Show {
@@ -34,15 +34,15 @@ pub enum PolicySubcommand {
         /// The policy file
         file: PathBuf,
         /// Apply from this time instead of the approval, such as 2027-01-01T00:00:00+08:00
-        #[arg(long, value_name = "TIME")]
-        active_from: Option<String>,
+        #[arg(long, value_name = "TIME", value_parser = super::notation::time)]
+        active_from: Option<jiff::Timestamp>,
         /// At the national platform: apply all keys except those of accounting in every province
         #[arg(long)]
         publish: bool,
     },
     /// Request the cancellation of a scheduled change; a checker must approve it
     Cancel {
-        /// The number that `mpss policy show` lists
+        /// The number that `mpss admin policy show` lists
         number: u32,
     },
 }

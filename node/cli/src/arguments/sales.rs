@@ -2,22 +2,14 @@
 
 use std::path::PathBuf;
 
+use clap::builder::TypedValueParser;
 use clap::{Args, Subcommand};
 use mpss_domain::Msisdn;
-use mpss_formats::amount::plain_yuan;
-use mpss_values::{InvalidValue, Value as _, Yuan};
 
-/// Parses an amount in yuan, and returns it with two decimals.
-fn yuan(text: &str) -> Result<String, InvalidValue> {
-    Yuan::parse_input(&plain_yuan(text)).map(|amount| amount.to_string())
-}
+use super::notation::{milliseconds, msisdn, yuan};
+use super::staff::CredentialArguments;
 
-/// Parses a mobile number in any notation.
-pub(super) fn msisdn(text: &str) -> Result<Msisdn, &'static str> {
-    Msisdn::parse_lenient(text).ok_or("a mobile number has 11 digits and starts with 1")
-}
-
-/// Subcommands of `mpss sp`.
+/// Subcommands of `mpss sales sp`.
 #[derive(Debug, Subcommand)]
 pub enum SpSubcommand {
     /// Add an SP, which another reviewer must approve
@@ -51,7 +43,7 @@ pub enum SpSubcommand {
     AddKey(SpKeyArguments),
 }
 
-/// Arguments of `mpss sp add-key`.
+/// Arguments of `mpss sales sp add-key`.
 #[derive(Debug, Args)]
 pub struct SpKeyArguments {
     /// Name or id of the SP
@@ -69,7 +61,7 @@ pub struct SpKeyArguments {
     pub secret_file: Option<PathBuf>,
 }
 
-/// Subcommands of `mpss product`.
+/// Subcommands of `mpss sales product`.
 #[derive(Debug, Subcommand)]
 pub enum ProductSubcommand {
     /// Add a product, which another reviewer must approve
@@ -90,7 +82,7 @@ pub enum ProductSubcommand {
         /// Title, code or id of the product
         product: String,
         /// Reject the product for this reason
-        #[arg(long, value_name = "REASON")]
+        #[arg(long, value_name = "TEXT")]
         reject: Option<String>,
         /// The version of the terms that you approve, as `mpss approval show` prints it
         #[arg(long, value_name = "N", default_value_t = 1)]
@@ -108,7 +100,7 @@ pub enum ProductSubcommand {
     },
 }
 
-/// Arguments of `mpss product add`.
+/// Arguments of `mpss sales product add`.
 #[derive(Debug, Args)]
 pub struct ProductArguments {
     /// The title that subscribers see
@@ -129,7 +121,8 @@ pub struct ProductArguments {
     #[arg(long, default_value = "local", value_parser = ["local", "roaming", "national"])]
     pub scope: String,
     /// Time within which the SP must deliver; the default depends on the application
-    #[arg(long, value_name = "MS")]
+    #[arg(long = "delivery-deadline", value_name = "DURATION")]
+    #[arg(value_parser = milliseconds(0..=u64::from(u32::MAX)).try_map(u32::try_from))]
     pub delivery_deadline_ms: Option<u32>,
     /// Put the product on sale if it is approved; use it with --wait
     #[arg(long)]
@@ -175,21 +168,18 @@ pub enum ApprovalSubcommand {
 #[derive(Debug, Args)]
 pub struct ChannelArguments {
     /// Public listener of a node, as https://host:port
-    #[arg(long, value_name = "URL", env = "MPSS_CHANNEL", hide_env_values = true)]
+    #[arg(long, value_name = "URL", env = "MPSS_PUBLIC_URL", hide_env_values = true)]
     #[allow(rustdoc::bare_urls, reason = "help text")]
-    pub channel: String,
-    /// A file with the token that `mpss token channel` printed; not needed in development mode
-    #[arg(long, value_name = "FILE", env = "MPSS_TOKEN_FILE", hide_env_values = true)]
-    pub token_file: Option<PathBuf>,
-    /// The CA certificates to trust
-    #[arg(long, value_name = "FILE", env = "MPSS_CA", hide_env_values = true, default_value = super::staff::NODE_CA)]
-    pub ca: PathBuf,
+    pub public_url: String,
+    /// The token that `mpss admin token channel` printed; not needed in development mode
+    #[command(flatten)]
+    pub credentials: CredentialArguments,
     /// Print the result as JSON
     #[arg(long)]
     pub json: bool,
 }
 
-/// Subcommands of `mpss account`.
+/// Subcommands of `mpss sales account`.
 #[derive(Debug, Subcommand)]
 pub enum AccountSubcommand {
     /// Open an account
@@ -235,7 +225,7 @@ pub enum AccountSubcommand {
     Buy(PurchaseArguments),
 }
 
-/// Arguments of `mpss account buy`.
+/// Arguments of `mpss sales account buy`.
 #[derive(Debug, Args)]
 pub struct PurchaseArguments {
     /// The subscriber's phone number

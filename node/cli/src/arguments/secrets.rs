@@ -7,8 +7,19 @@ use clap::Args;
 
 /// Subcommands of `mpss secrets`.
 #[derive(Debug, clap::Subcommand)]
+pub enum SecretsAndKeysSubcommand {
+    /// The files
+    #[command(flatten)]
+    Files(SecretsSubcommand),
+    /// The running nodes
+    #[command(flatten)]
+    Keys(super::KeysSubcommand),
+}
+
+/// The subcommands of `mpss secrets` for the files of `mpss init`.
+#[derive(Debug, clap::Subcommand)]
 pub enum SecretsSubcommand {
-    /// Print the names of the secrets, without their values
+    /// Print the names of the secrets in the files of `mpss init`, without their values
     List(DirArguments),
     /// Add a secret, or replace a partner's; the value is read from standard input
     ///
@@ -35,7 +46,7 @@ Examples:
         /// The files.
         #[command(flatten)]
         files: DirArguments,
-        /// Name of the key as shown by `mpss keys list`, such as vault
+        /// Name of the key as shown by `mpss secrets keys`, such as vault
         name: String,
     },
     /// Remove a secret, such as an old version of a key
@@ -45,7 +56,7 @@ Examples:
         files: DirArguments,
         /// The setting, such as vault.key
         key: String,
-        /// Confirm that no stored data needs this version of a key any more, as `mpss keys rotate` describes
+        /// Confirm that no stored data needs this version of a key any more, as `mpss secrets rotate` describes
         #[arg(long)]
         unused: bool,
     },

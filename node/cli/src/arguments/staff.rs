@@ -6,22 +6,48 @@ use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use mpss_domain::{Msisdn, ProvinceId};
 
+use super::api::ApiSubcommand;
+use super::notation::{msisdn, province, time, yuan};
 use super::numbers::NumbersSubcommand;
 use super::policy::PolicySubcommand;
-use super::sales::msisdn;
+use super::risk::RiskSubcommand;
 use super::sales::{AccountSubcommand, ApprovalSubcommand, ProductSubcommand, SpSubcommand};
 
 /// The CA certificates on a machine that has a node.
 pub(crate) const NODE_CA: &str = "/etc/mpss/ca.pem";
 
+/// The credential of a command, and the certificates that it trusts.
+#[derive(Debug, Clone, Args)]
+pub struct CredentialArguments {
+    /// The CA certificates to trust: ca.pem from `mpss init`, or the nation's root.pem
+    #[arg(long, value_name = "FILE", env = "MPSS_CA", hide_env_values = true, default_value = NODE_CA, global = true)]
+    pub ca: PathBuf,
+    /// A file with the token; by default the session or token in MPSS_TOKEN is used
+    #[arg(long, value_name = "FILE", global = true)]
+    pub token_file: Option<PathBuf>,
+}
+
 /// The node that a command connects to.
 #[derive(Debug, Args)]
 pub struct OperatorArguments {
-    /// Operator listener of a node, as https://host:port; MPSS_TOKEN holds the session or token, MPSS_CA the path of
-    /// the CA certificate
+    /// Operator listener of a node, as https://host:port; in development mode, its public listener
     #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true, global = true)]
     #[allow(rustdoc::bare_urls, reason = "help text")]
     pub url: Option<String>,
+    /// The credential
+    #[command(flatten)]
+    pub credentials: CredentialArguments,
+}
+
+/// The options of a signed-in user's commands that never wait for a checker.
+#[derive(Debug, Args)]
+pub struct ReportArguments {
+    /// The node to connect to
+    #[command(flatten)]
+    pub operator: OperatorArguments,
+    /// Print the result as JSON
+    #[arg(long, global = true)]
+    pub json: bool,
 }
 
 /// The options of a signed-in user's commands.
@@ -41,25 +67,17 @@ pub struct StaffArguments {
 /// Subcommands for staff.
 #[derive(Debug, Subcommand)]
 pub enum StaffSubcommand {
-    /// Print the permission table: the roles that initiate and approve each operation
-    Permissions {
-        /// Only permissions that this role initiates or approves
-        #[arg(long)]
-        role: Option<String>,
-        /// Print JSON
-        #[arg(long)]
-        json: bool,
-    },
-    /// Sign in for 15 minutes: eval "$(mpss login URL --province 44 --name mei)"
+    /// Sign in for 15 minutes: eval "$(mpss login --url URL --province 44 --name mei)"
     ///
     /// Prompts for the password and one-time code, or reads them as two lines from standard input. If
     /// MPSS_CERTIFICATE is the path of your client certificate, leave the code empty. Prints a shell command that exports
     /// MPSS_URL, MPSS_CA and MPSS_TOKEN.
     Login {
         /// Operator listener of a node
+        #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
         url: String,
         /// The node's province
-        #[arg(long)]
+        #[arg(long, value_name = "CODE", value_parser = province)]
         province: ProvinceId,
         /// Your sign-in name
         #[arg(long)]
@@ -71,6 +89,35 @@ pub enum StaffSubcommand {
         #[arg(long)]
         json: bool,
     },
+    /// List, show, approve and reject the requests that await a checker
+    Approval {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: ApprovalSubcommand,
+    },
+    /// List, describe and call any operation of the API
+    Api {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: ApiSubcommand,
+    },
+    /// Manage users, tokens, policies and the number plan; audit log and risk backtests
+    #[command(subcommand)]
+    Admin(AdminSubcommand),
+    /// Manage merchants (SPs) and products; open, top up and use accounts as a channel
+    #[command(subcommand)]
+    Sales(SalesSubcommand),
+}
+
+/// Subcommands of `mpss admin`.
+#[derive(Debug, Subcommand)]
+pub enum AdminSubcommand {
     /// Add, list and suspend staff users
     User {
         /// The common options
@@ -89,32 +136,14 @@ pub enum StaffSubcommand {
         #[command(subcommand)]
         action: TokenSubcommand,
     },
-    /// Add, list and suspend service providers (SPs), and add their keys
-    Sp {
-        /// The common options
-        #[command(flatten)]
-        options: StaffArguments,
-        /// The action
-        #[command(subcommand)]
-        action: SpSubcommand,
-    },
-    /// Add, review, publish and withdraw products
-    Product {
-        /// The common options
-        #[command(flatten)]
-        options: StaffArguments,
-        /// The action
-        #[command(subcommand)]
-        action: ProductSubcommand,
-    },
-    /// List, show, approve and reject the requests that await a checker
-    Approval {
-        /// The common options
-        #[command(flatten)]
-        options: StaffArguments,
-        /// The action
-        #[command(subcommand)]
-        action: ApprovalSubcommand,
+    /// Print the permission table: the roles that initiate and approve each operation
+    Permissions {
+        /// Only permissions that this role initiates or approves
+        #[arg(long)]
+        role: Option<String>,
+        /// Print JSON
+        #[arg(long)]
+        json: bool,
     },
     /// Show, check, compare and apply the policy file
     Policy {
@@ -134,18 +163,44 @@ pub enum StaffSubcommand {
         #[command(subcommand)]
         action: NumbersSubcommand,
     },
-    /// As a channel: open and top up a subscriber's account, and buy
-    #[command(subcommand)]
-    Account(AccountSubcommand),
     /// Export, verify and search the audit log
     Audit {
         /// The node to connect to
         #[command(flatten)]
-        operator: OperatorArguments,
+        options: ReportArguments,
         /// The action
         #[command(subcommand)]
         action: AuditSubcommand,
     },
+    /// Try other thresholds of the suspicious patterns
+    #[command(subcommand)]
+    Risk(RiskSubcommand),
+}
+
+/// Subcommands of `mpss sales`.
+#[derive(Debug, Subcommand)]
+pub enum SalesSubcommand {
+    /// Add, list and suspend service providers (SPs), and add their keys
+    Sp {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: SpSubcommand,
+    },
+    /// Add, review, publish and withdraw products
+    Product {
+        /// The common options
+        #[command(flatten)]
+        options: StaffArguments,
+        /// The action
+        #[command(subcommand)]
+        action: ProductSubcommand,
+    },
+    /// As a channel: open and top up a subscriber's account, and buy
+    #[command(subcommand)]
+    Account(AccountSubcommand),
 }
 
 /// A staff user and their roles.
@@ -156,8 +211,8 @@ pub struct GrantArguments {
     /// A role; may be repeated
     #[arg(long, required = true)]
     pub role: Vec<String>,
-    /// The user's SP, for the role sp
-    #[arg(long, value_name = "ID")]
+    /// Id of the user's SP, for the role sp
+    #[arg(long)]
     pub sp: Option<String>,
     /// The user's corporate customer, for the role corporate
     #[arg(long, value_name = "ID")]
@@ -170,7 +225,7 @@ pub struct GrantArguments {
     pub company_account: Option<String>,
 }
 
-/// Subcommands of `mpss user`.
+/// Subcommands of `mpss admin user`.
 #[derive(Debug, Subcommand)]
 pub enum UserSubcommand {
     /// Add a staff user and print their invitation
@@ -193,12 +248,11 @@ pub enum UserSubcommand {
     ///
     /// The first officers are invited like this only in a province without the initial users of `mpss init`.
     /// If run on two nodes within ten minutes, it issues a new invitation for any user who is locked out.
-    #[command(visible_alias = "first")]
     Recover {
         /// The sign-in name
         name: String,
         /// This node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
         config: PathBuf,
     },
 }
@@ -209,14 +263,14 @@ pub struct TokenArguments {
     /// Name of the token
     pub name: String,
     /// Validity, in days
-    #[arg(long, default_value_t = 90)]
+    #[arg(long, value_name = "N", default_value_t = 90)]
     pub days: u16,
     /// An address or network from which the token may be used; may be repeated
-    #[arg(long, value_name = "CIDR")]
+    #[arg(long = "allow-from", value_name = "CIDR")]
     pub from: Vec<String>,
 }
 
-/// Subcommands of `mpss token`.
+/// Subcommands of `mpss admin token`.
 #[derive(Debug, Subcommand)]
 pub enum TokenSubcommand {
     /// Create a token for a script and print it once
@@ -234,7 +288,7 @@ pub enum TokenSubcommand {
         #[command(flatten)]
         token: TokenArguments,
         /// Make the channel an agent with this daily limit for cash top-ups
-        #[arg(long, value_name = "YUAN")]
+        #[arg(long, value_name = "YUAN", value_parser = yuan)]
         daily_limit: Option<String>,
     },
     /// Revoke a token immediately
@@ -246,7 +300,7 @@ pub enum TokenSubcommand {
     List,
 }
 
-/// Subcommands of `mpss audit`.
+/// Subcommands of `mpss admin audit`.
 #[derive(Debug, Subcommand)]
 pub enum AuditSubcommand {
     /// Export audit records, checkpoint, keys and proof to a new directory
@@ -254,17 +308,17 @@ pub enum AuditSubcommand {
         /// Output directory
         dir: PathBuf,
         /// Start at this time, given with its UTC offset; by default at the first record
-        #[arg(long, value_name = "TIME")]
-        from: Option<Timestamp>,
+        #[arg(long, value_name = "TIME", value_parser = time)]
+        since: Option<Timestamp>,
         /// Stop at the first checkpoint after this time; by default at the newest
-        #[arg(long, value_name = "TIME")]
-        to: Option<Timestamp>,
+        #[arg(long, value_name = "TIME", value_parser = time)]
+        until: Option<Timestamp>,
     },
     /// Verify an export, offline
     Verify {
         /// Directory of the export
         dir: PathBuf,
-        /// Key of a province that must have signed, as printed by its `mpss audit key`; may be repeated
+        /// Key of a province that must have signed, as printed by its `mpss admin audit key`; may be repeated
         #[arg(long, value_name = "KEY")]
         witness: Vec<String>,
     },
@@ -277,7 +331,7 @@ pub enum AuditSubcommand {
     /// Print the public key with which this province signs and cosigns
     Key {
         /// A node's configuration file
-        #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+        #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
         config: PathBuf,
     },
 }

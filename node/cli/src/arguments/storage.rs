@@ -1,7 +1,9 @@
-//! Arguments of `mpss scrub`, `mpss accept-loss` and `mpss statistics`.
+//! Arguments of `mpss data scrub`, `mpss data accept-loss` and `mpss data rebuild-statistics`.
 
 use clap::Subcommand;
 use mpss_client::OffsetRange;
+
+use super::staff::ReportArguments;
 
 /// Subcommands for the data of a running node.
 #[derive(Debug, Subcommand)]
@@ -15,9 +17,9 @@ pub enum StorageSubcommand {
     ///
     /// A second user must approve the request. Try to recover the records first: see docs/how-to/storage.md.
     AcceptLoss {
-        /// Operator listener of the node; in development mode, its public listener
-        #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
-        url: String,
+        /// The node to connect to
+        #[command(flatten)]
+        options: ReportArguments,
         /// Why the records cannot be recovered, for the checker and the audit log
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -25,19 +27,10 @@ pub enum StorageSubcommand {
         #[arg(value_name = "START..END", value_parser = offset_range)]
         ranges: Vec<OffsetRange>,
     },
-}
-
-/// Subcommands of `mpss statistics`.
-#[derive(Debug, Subcommand)]
-pub enum StatisticsSubcommand {
     /// Compute a node's statistics again from its journal, and print their digests
     ///
     /// The node keeps serving purchases, and the rebuild continues after Ctrl-C. See docs/how-to/statistics.md.
-    Rebuild {
-        /// Operator listener of the node; in development mode, its public listener
-        #[arg(long, value_name = "URL", env = "MPSS_URL", hide_env_values = true)]
-        url: String,
-    },
+    RebuildStatistics(ReportArguments),
 }
 
 fn offset_range(text: &str) -> Result<OffsetRange, String> {

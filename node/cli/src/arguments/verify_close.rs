@@ -1,15 +1,15 @@
-//! Arguments of `mpss verify-close`.
+//! Arguments of `mpss finance verify-close`.
 
 use std::path::PathBuf;
 
 use clap::Args;
 
-/// Arguments of `mpss verify-close`.
+/// Arguments of `mpss finance verify-close`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss verify-close 44-2026-11-23.json
-  mpss verify-close certificates/*.json --keys keys-44.json --keys keys-00.json")]
+  mpss finance verify-close 44-2026-11-23.json
+  mpss finance verify-close certificates/*.json --keys keys-44.json --keys keys-00.json")]
 pub struct VerifyCloseArguments {
     /// Certificates from GET /v1/accounting/days/{day}/certificate, in any order
     #[arg(value_name = "FILE", required = true)]
@@ -18,4 +18,7 @@ pub struct VerifyCloseArguments {
     /// checked against its own embedded keys, which detects corruption but not forgery
     #[arg(long, value_name = "FILE")]
     pub keys: Vec<PathBuf>,
+    /// Print the result as JSON
+    #[arg(long)]
+    pub json: bool,
 }

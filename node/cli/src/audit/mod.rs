@@ -1,4 +1,4 @@
-//! `mpss audit`. An export is a directory of four files:
+//! `mpss admin audit`. An export is a directory of four files:
 //!
 //! | file | content |
 //! |---|---|
@@ -18,26 +18,25 @@ use mpss_client::{AuditCheckpoint, endpoints};
 use mpss_domain::audit::tree::{Hash, Tree, leaf};
 use mpss_secrets::checkpoint::{AuditKey, Head, VerifierKey};
 
-use super::arguments::staff::{AuditSubcommand, OperatorArguments};
+use super::arguments::staff::{AuditSubcommand, ReportArguments};
 use super::staff::{OperatorClient, settings_of};
 use super::{Failure, Printer};
 
 pub(super) mod verify;
 
-pub(super) fn run(
-    operator: &OperatorArguments,
-    action: &AuditSubcommand,
-    printer: &mut Printer,
-) -> Result<(), Failure> {
+pub(super) fn run(options: &ReportArguments, action: &AuditSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+    printer.set_json(options.json);
+    let operator = &options.operator;
     let output = match action {
-        AuditSubcommand::Export { dir, from, to } => {
-            export(&OperatorClient::of(operator)?, dir, from.unwrap_or_default(), *to)?;
+        AuditSubcommand::Export { dir, since, until } => {
+            export(&OperatorClient::of(operator)?, dir, since.unwrap_or_default(), *until)?;
             format!("{}: {}", dir.display(), verify::verify(dir, &[]).map_err(Failure::check)?)
         }
         AuditSubcommand::Verify { dir, witness } => {
             let key = |text: &String| {
-                VerifierKey::parse(text)
-                    .ok_or_else(|| Failure::usage(format!("--witness {text}: not a key printed by `mpss audit key`")))
+                VerifierKey::parse(text).ok_or_else(|| {
+                    Failure::usage(format!("--witness {text}: not a key printed by `mpss admin audit key`"))
+                })
             };
             verify::verify(dir, &witness.iter().map(key).collect::<Result<Vec<_>, _>>()?).map_err(Failure::check)?
         }
@@ -46,11 +45,17 @@ pub(super) fn run(
             .public
             .to_string(),
         AuditSubcommand::Find { msisdn } => {
+            let mut records = Vec::new();
             let incomplete =
                 each_record(&OperatorClient::of(operator)?, Some(&msisdn.to_string()), (0, u64::MAX), |line| {
-                    printer.line(line);
+                    if printer.is_json() {
+                        records.push(serde_json::from_str::<serde_json::Value>(line).unwrap_or_default());
+                    } else {
+                        printer.line(line);
+                    }
                     Ok(())
                 })?;
+            printer.record("records", records);
             if incomplete {
                 return Err(Failure::check(
                     "the result is incomplete: audit records are lost; see docs/how-to/storage.md",
@@ -59,7 +64,7 @@ pub(super) fn run(
             return Ok(());
         }
     };
-    printer.line(output);
+    printer.conclude(output);
     Ok(())
 }
 
@@ -146,7 +151,7 @@ fn export(operator: &OperatorClient, dir: &Path, from: Timestamp, to: Option<Tim
         lines.flush().and_then(|()| std::fs::rename(dir.join("lines.jsonl"), &path)).map_err(failed)?;
         std::fs::remove_file(dir.join("proof")).map_err(failed)?;
         return Err(Failure::check(format!(
-            "audit records are lost, so {} has the others without a proof; for a proof, use --from and --to to \
+            "audit records are lost, so {} has the others without a proof; for a proof, use --since and --until to \
              exclude the losses that GET /v1/storage lists",
             path.display()
         )));

@@ -61,7 +61,8 @@ pub fn verify(dir: &Path, trusted: &[VerifierKey]) -> Result<String, String> {
     let witnesses: Vec<_> =
         trusted.iter().filter(|key| key.province != head.province).map(|key| key.province.to_string()).collect();
     let signers = if witnesses.is_empty() {
-        "but signed only by the province itself; use `mpss audit verify --witness` to require a cosignature".to_owned()
+        "but signed only by the province itself; use `mpss admin audit verify --witness` to require a cosignature"
+            .to_owned()
     } else {
         format!("cosigned by {}", witnesses.join(", "))
     };

@@ -1,11 +1,10 @@
-//! `mpss ca` and `mpss join`: the certificates by which nodes and provinces authenticate each other.
-
-use std::path::Path;
+//! `mpss ca`: the certificates by which nodes and provinces authenticate each other.
 
 use jiff::Timestamp;
 use mpss_client::endpoints;
 use mpss_tls::{Certificate, ClientKind, DAY, TlsError, directory};
 
+use super::arguments::operation::NodeArguments;
 use super::arguments::staff::OperatorArguments;
 use super::arguments::{CaSubcommand, CrlSubcommand};
 use super::exit::Failure;
@@ -35,26 +34,37 @@ pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<()
             province::request_in(dir, *province, config.as_deref(), printer)
         }
         CaSubcommand::Sign { requests, days, yes, root } => root::sign(requests, *days, *yes, root, printer),
-        CaSubcommand::Show { file: Some(file), .. } => show(&directory::read(file, Certificate::all_in)?, 0, printer),
-        // Skip the node's own certificate, which it renews ten days before expiry.
-        CaSubcommand::Show { file: None, node, config } => show(&of_node(node.as_deref(), config)?, 1, printer),
+        CaSubcommand::Join { chain, root, key, config, json } => {
+            printer.set_json(*json);
+            province::join(chain, root.as_deref(), key.as_deref(), config, printer)
+        }
+        CaSubcommand::Show { file, node } => {
+            printer.set_json(node.json);
+            match file {
+                Some(file) => show(&directory::read(file, Certificate::all_in)?, 0, printer),
+                // Skip the node's own certificate, which it renews ten days before expiry.
+                None => show(&of_node(node)?, 1, printer),
+            }
+        }
         CaSubcommand::Rotate { province, config } => rotate::run(*province, config, printer),
         CaSubcommand::Server(arguments) => server::run(arguments, printer),
         CaSubcommand::User(arguments) => province::client(ClientKind::Staff, arguments, printer),
         CaSubcommand::Channel(arguments) => province::client(ClientKind::Channel, arguments, printer),
-        CaSubcommand::Revoke { province, since, only, yes, root } => {
-            root::revoke(*province, *since, only.as_deref(), *yes, root, printer)
+        CaSubcommand::Revoke { province, since, fingerprint, yes, root } => {
+            root::revoke(*province, *since, fingerprint.as_deref(), *yes, root, printer)
         }
         CaSubcommand::Crl(CrlSubcommand::Import { file, config }) => province::import_list(file, config, printer),
     }
 }
 
-fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure> {
+fn of_node(node: &NodeArguments) -> Result<Vec<Certificate>, Failure> {
     let request = endpoints::node_keys();
-    let body = if url.is_some() && std::env::var_os("MPSS_TOKEN").is_some() {
-        OperatorClient::of(&OperatorArguments { url: url.map(str::to_owned) })?.call(&request)?
+    let url = node.url.as_deref();
+    let body = if url.is_some() && !super::staff_link::token_of(&node.credentials)?.is_empty() {
+        OperatorClient::of(&OperatorArguments { url: node.url.clone(), credentials: node.credentials.clone() })?
+            .call(&request)?
     } else {
-        let settings = settings_of(config)?;
+        let settings = settings_of(&node.config)?;
         let own = format!("http://{}", mpss_config::local_address(settings.listen.public));
         Group::client(&settings)?.get_once(url.unwrap_or(&own), request)?
     };
@@ -63,6 +73,11 @@ fn of_node(url: Option<&str>, config: &Path) -> Result<Vec<Certificate>, Failure
 
 fn show(certificates: &[Certificate], self_renewing: usize, printer: &mut Printer) -> Result<(), Failure> {
     certificates.iter().for_each(|certificate| describe(certificate, printer));
+    let row = |certificate: &Certificate| {
+        let Certificate { subject, issuer, fingerprint, .. } = certificate;
+        serde_json::json!({ "subject": subject, "issuer": issuer, "sha256": fingerprint, "valid_until": last_day(certificate) })
+    };
+    printer.record("certificates", Vec::from_iter(certificates.iter().map(row)));
     match certificates
         .iter()
         .skip(self_renewing)

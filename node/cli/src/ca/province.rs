@@ -51,7 +51,7 @@ pub(super) fn request(directory: &TlsDir, province: ProvinceId, printer: &mut Pr
     Ok(())
 }
 
-/// Runs `mpss join nation`.
+/// Runs `mpss ca join`.
 pub(crate) fn join(
     file: &Path,
     root: Option<&str>,
@@ -82,7 +82,7 @@ pub(crate) fn join(
     match Group::of(&settings) {
         Ok(group) => install_everywhere(&group, &chain, key, printer)?,
         Err(reason) => printer.conclude(format!(
-            "{} has the certificate chain, but {reason}. Copy the chain to each machine with `mpss install`, or run this \
+            "{} has the certificate chain, but {reason}. Copy the chain to each machine with `mpss node install`, or run this \
              there. {TAKES_EFFECT}",
             dir.chain.display()
         )),
@@ -113,7 +113,7 @@ pub(super) fn install_everywhere(
     );
     printer.record("installed_nodes", done);
     if done < group.nodes.len() {
-        return Err(Failure::check(format!("{message}: run this again, or `mpss join nation` on the other machines")));
+        return Err(Failure::check(format!("{message}: run this again, or `mpss ca join` on the other machines")));
     }
     printer.conclude(message);
     Ok(())

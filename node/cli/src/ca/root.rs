@@ -80,7 +80,7 @@ pub(super) fn sign(
         return Err(Failure::check(format!("{signed} of {} signed", files.len())));
     }
     let root = &root.certificate.fingerprint[..32];
-    printer.line(format!("{signed} signed. In each province: mpss join nation CHAIN --root {root}"));
+    printer.line(format!("{signed} signed. In each province: mpss ca join CHAIN --root {root}"));
     Ok(())
 }
 

@@ -27,7 +27,7 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
     }
     if !directory.chain.exists() {
         return Err(Failure::usage(
-            "nodes with different CAs need the root to trust each other: run mpss join nation first",
+            "nodes with different CAs need the root to trust each other: run mpss ca join first",
         ));
     }
     let dir = directory.key.with_file_name("next");
@@ -56,11 +56,11 @@ pub(super) fn run(province: ProvinceId, config: &Path, printer: &mut Printer) ->
         send_to_provinces(&settings, &chain.revoked, "accept the new CA", printer)?;
         let since = jiff::Timestamp::from_second(now()).unwrap_or_default();
         printer.line(format!(
-            "Step 2 of 3: both CAs are valid. Now issue new client certificates to the staff users and channels that have one. Then at the root:\n  mpss ca revoke {province} --since {since} --only {}",
+            "Step 2 of 3: both CAs are valid. Now issue new client certificates to the staff users and channels that have one. Then at the root:\n  mpss ca revoke --province {province} --since {since} --fingerprint {}",
             old.fingerprint
         ));
         printer.line(
-            "As MPSS_CA, ca.pem knows only the old CA: use root.pem, or repeat `mpss install`, which updates it.",
+            "As MPSS_CA, ca.pem knows only the old CA: use root.pem, or repeat `mpss node install`, which updates it.",
         );
         printer.line(format!("Put its list at {}, and run this again.", list.display()));
         return Ok(());

@@ -42,9 +42,10 @@ pub(super) fn run(arguments: &ServerArguments, printer: &mut Printer) -> Result<
         printer.line(format!("{name} is no longer included"));
     }
     if arguments.add.is_empty() {
-        printer.line("Run `mpss install nodes` on each host; a node loads the file within a minute.");
+        printer.line("Run `mpss node install nodes` on each host; a node loads the file within a minute.");
     } else {
-        printer.line("Run `mpss install nodes` on the new host; the other hosts can wait until their next change.");
+        printer
+            .line("Run `mpss node install nodes` on the new host; the other hosts can wait until their next change.");
         printer
             .line("If you added a load balancer's name, run it on each host; a node loads the file within a minute.");
     }

@@ -1,4 +1,4 @@
-//! `mpss clearing`: checks that a province and its peers have booked the same amounts against each other, and lists the
+//! `mpss finance clearing`: checks that a province and its peers have booked the same amounts against each other, and lists the
 //! items that differ.
 
 mod items;
@@ -28,8 +28,7 @@ type Comparisons = BTreeMap<ProvinceId, Result<(Journal, Items), Failure>>;
 
 /// Prints the comparison, and fails unless everything nets to zero.
 pub(super) fn run(arguments: &ClearingArguments, printer: &mut Printer) -> Result<(), Failure> {
-    printer.set_json(arguments.json);
-    super::status::check_url(&arguments.url)?;
+    printer.set_json(arguments.options.json);
     let mut progress = super::backup::progress_printer();
     let (here, ours, others) = super::client_runtime()?.block_on(Box::pin(compare(arguments, &mut progress)))?;
     let (mut open, mut results) = (Vec::new(), Vec::new());
@@ -84,8 +83,10 @@ async fn compare(
     arguments: &ClearingArguments,
     progress: &mut impl FnMut(&str),
 ) -> Result<(ProvinceId, Journal, Comparisons), Failure> {
-    let client = super::staff_link::client(&arguments.url)?;
-    let urls = vec![arguments.url.trim_end_matches('/').to_owned()];
+    let operator = &arguments.options.operator;
+    let url = super::staff::url_of(operator)?;
+    let client = super::staff_link::client(url, &operator.credentials)?;
+    let urls = vec![url.to_owned()];
     let cluster = client.call(&urls, &endpoints::cluster()).await?;
     let here = cluster.province.value();
     let connected: Vec<ProvinceId> = cluster.provinces.iter().map(|other| other.province.value()).collect();

@@ -63,7 +63,7 @@ pub(super) async fn check_replicas(
 ) {
     let (members, handshake) = (other_members(settings, group), tls.with_replicas(settings));
     if members.is_empty() {
-        return report.skipped("replicas", "no other replica is known", "check again after `mpss join group`");
+        return report.skipped("replicas", "no other replica is known", "check again after `mpss node join`");
     }
     let fast = Duration::from_millis(settings.replication.heartbeat_ms) / 2;
     let probes = members.iter().map(async |(node, member)| {

@@ -56,7 +56,7 @@ pub(super) fn check_secrets(settings: &Settings, report: &mut Report<'_>) {
         for path in private_key_files(dir) {
             if read(&path, |text| Ok(FileKeys::has_plaintext_key(text))) == Ok(true) {
                 let message = format!("{} has a private key in plaintext", path.display());
-                report.warning("secrets", message, "run `mpss secrets seal DIR`, and `mpss install` again");
+                report.warning("secrets", message, "run `mpss secrets seal DIR`, and `mpss node install` again");
             }
         }
     }
@@ -82,9 +82,7 @@ pub(super) fn check_certificates(settings: &Settings, tls: &NodeTls, now: i64, r
     for (name, not_before, not_after) in validities.iter().filter(|(name, ..)| name != "node") {
         let (subject, remedy) = match name.as_str() {
             "server" => ("server.pem".to_owned(), issue_server),
-            "province" => {
-                ("the province's CA".to_owned(), "have the root sign a new request, and run `mpss join nation`")
-            }
+            "province" => ("the province's CA".to_owned(), "have the root sign a new request, and run `mpss ca join`"),
             "root" => ("the national root".to_owned(), "ask the national platform for a new root (docs/how-to/tls.md)"),
             partner => (format!("partners/{partner}.client.pem"), "obtain a new certificate from the partner's CA"),
         };
@@ -101,11 +99,7 @@ pub(super) fn check_certificates(settings: &Settings, tls: &NodeTls, now: i64, r
     }
     if !settings.other_provinces().is_empty() && validities.iter().all(|(name, ..)| name != "root") {
         let message = "the province has not joined a nation, so other provinces do not trust it";
-        report.warning(
-            "certificates",
-            message,
-            "have the root sign the request in tls.dir, and run `mpss join nation`",
-        );
+        report.warning("certificates", message, "have the root sign the request in tls.dir, and run `mpss ca join`");
     }
     if !tls.secures_api() {
         return;

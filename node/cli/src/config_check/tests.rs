@@ -173,7 +173,7 @@ fn missing_province_key_is_named_with_a_remedy() {
     let dir = tempfile::tempdir().expect("a directory");
     let tls = mpss_tls::directory::TlsDir::new(dir.path(), ProvinceId::new(44).expect("a province"));
     let error = tls.read_key().map(drop).expect_err("no key").to_string();
-    assert_has(&error, &["44.key: the province's key is missing", "mpss install"]);
+    assert_has(&error, &["44.key: the province's key is missing", "mpss node install"]);
 }
 
 #[tokio::test]

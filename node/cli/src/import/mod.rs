@@ -1,4 +1,4 @@
-//! `mpss import`: check, request, apply. Each run continues where the province's state says that the import is.
+//! `mpss data import`: check, request, apply. Each run continues where the province's state says that the import is.
 
 mod check;
 mod files;

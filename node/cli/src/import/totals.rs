@@ -1,4 +1,4 @@
-//! `mpss import --totals`: the figures of an approval request, computed offline from a checker's own copy of the files.
+//! `mpss data import --totals`: the figures of an approval request, computed offline from a checker's own copy of the files.
 
 use std::collections::BTreeMap;
 

@@ -55,7 +55,7 @@ const RESERVED: [(&str, &str); 7] = [
     ("node.number", "--first-number"),
     ("node.host", "--hosts"),
     ("auth.mode", "--development"),
-    ("tls.dir", "`mpss install --into`"),
+    ("tls.dir", "`mpss node install --into`"),
 ];
 
 /// The script of the first sale.

@@ -57,17 +57,20 @@ fn print_steps(arguments: &InitArguments, output: &Output, printer: &mut Printer
 
     if arguments.hosts.is_empty() {
         let serve = |node: &NewNode| format!("mpss serve --config {} &", path(&node.path));
-        let title =
-            if arguments.from.is_some() { "Run `mpss restore` for each node, then:" } else { "Start the nodes:" };
+        let title = if arguments.from.is_some() {
+            "Run `mpss backup restore` for each node, then:"
+        } else {
+            "Start the nodes:"
+        };
         step(title, output.nodes.iter().map(serve).collect());
     } else {
         let copy = |node: &NewNode| format!("scp -r {} {}:", path("nodes"), node.host);
         step("Copy the nodes' files:", output.nodes.iter().map(copy).collect());
-        let install = "sudo mpss install nodes && rm -r nodes";
+        let install = "sudo mpss node install nodes && rm -r nodes";
         let restore = arguments
             .from
             .is_some()
-            .then_some("sudo -u mpss mpss restore    # first host, with --from DIR per surviving data directory; prints the others' command");
+            .then_some("sudo -u mpss mpss backup restore    # first host, with --from DIR per surviving data directory; prints the others' command");
         let commands = [install].into_iter().chain(restore).chain(["sudo systemctl enable --now mpss"]);
         step("On each host:", commands.map(str::to_owned).collect());
     }
@@ -79,7 +82,7 @@ fn print_steps(arguments: &InitArguments, output: &Output, printer: &mut Printer
     if let Some(name) = output.invitations.keys().next() {
         let files = output.invitations.keys().map(|name| path(&format!("invitations/{name}.txt")));
         step(&format!("Import {ca} into each user's browser, and give each user the link in:"), files.collect());
-        let login = format!("eval \"$(mpss login {console} --province {province} --name {name} --ca {ca})\"");
+        let login = format!("eval \"$(mpss login --url {console} --province {province} --name {name} --ca {ca})\"");
         step("A user who has opened the link can also sign in from a shell:", vec![login]);
     }
     let mut links = vec![format!("staff         {console}/operator")];

@@ -8,7 +8,7 @@ use clap::Parser;
 use mpss_config::Settings;
 use mpss_tls::{Certificate, Request, Root};
 
-use crate::{Arguments, JoinSubcommand, Printer, Subcommand, ca, change_secrets, install, join_group, settings_of};
+use crate::{Arguments, Printer, ca, execute, settings_of};
 
 mod sealed;
 
@@ -31,14 +31,7 @@ impl Workspace {
             line.split(' ').map(|word| word.replace('~', " ").replace('@', &format!("{}/", self.0.path().display())));
         let arguments = Arguments::try_parse_from(std::iter::once("mpss".to_owned()).chain(words));
         let printer = &mut Printer::to(Box::new(std::io::sink()));
-        let done = match arguments.map_err(|error| error.to_string())?.subcommand {
-            Subcommand::Init(arguments) => super::run(&arguments, printer),
-            Subcommand::Install(arguments) => install::run(&arguments, printer),
-            Subcommand::Secrets(subcommand) => change_secrets::run(&subcommand, printer),
-            Subcommand::Ca(subcommand) => ca::run(&subcommand, printer),
-            Subcommand::Join(JoinSubcommand::Group(arguments)) => join_group::run(&arguments, printer),
-            _ => unreachable!("{line}"),
-        };
+        let done = execute(&arguments.map_err(|error| error.to_string())?.subcommand, printer);
         done.map_err(|failure| failure.message)
     }
 
@@ -143,7 +136,7 @@ fn invalid_option_is_named_and_nothing_is_written() {
 fn new_machines_keep_the_secrets_and_cas_but_get_no_initial_users() {
     let at = Workspace::new();
     at.run(&format!("init @gz --province 52 --port 9000 {THREE_HOSTS} --set http.connections_max=777"));
-    at.run("install @gz --node 2 --into @etc --no-check");
+    at.run("node install @gz --node 2 --into @etc --no-check");
     for (old, new, keeps_server_ca) in [("gz", "a", true), ("etc", "b", false)] {
         at.run(&format!("init @{new} --from @{old} --hosts d.test,e.test,f.test --first-number 4"));
         let node = at.settings(&format!("{new}/nodes/node-6.toml"));
@@ -181,7 +174,7 @@ fn each_node_gets_its_site_and_another_machine_inherits_none() {
 
     let join = |number: u32| {
         let files = format!("--template @gd/nodes/node-5.toml --config @gd/nodes/node-{number}.toml");
-        format!("join group {files} --data-dir @data --number {number} --prepare")
+        format!("node join {files} --data-dir @data --node {number} --prepare")
     };
     at.run(&join(6));
     at.fails(&format!("{} --host f.test", join(7)), "--site must name");
@@ -203,7 +196,7 @@ fn installation_from_a_flat_directory_finds_its_node() {
             symlink(&path, at.path("flat").join(path.file_name().expect("a name"))).expect("linked");
         }
     }
-    at.run("install @flat --node 2 --into @etc --no-check");
+    at.run("node install @flat --node 2 --into @etc --no-check");
     let node = at.settings("etc/node.toml");
     assert_eq!((node.node.number, node.tls.dir()), (2, Some(at.path("etc/tls").as_path())));
     let names = ["tls", "secrets.toml", "tls/44.key", "tls/partners/bank.ca.pem", "ca.pem"];
@@ -211,18 +204,18 @@ fn installation_from_a_flat_directory_finds_its_node() {
 
     // The later number replaces node 2 on the same host.
     let files = "--template @gd/nodes/node-2.toml --config @gd/nodes/node-4.toml --data-dir @data";
-    at.run(&format!("join group {files} --number 4 --prepare"));
+    at.run(&format!("node join {files} --node 4 --prepare"));
     for other in ["gd/nodes/node-1.toml", "gd/nodes/node-3.toml"] {
         fs::remove_file(at.path(other)).expect("removed");
     }
-    at.run("install @gd/nodes --into @etc --no-check");
+    at.run("node install @gd/nodes --into @etc --no-check");
     let (node, template) = (at.settings("etc/node.toml"), at.settings("etc/template.toml"));
     assert_eq!((node.node.number, node.initial_members.len(), template.initial_members.len()), (4, 0, 3));
 }
 
 #[test]
 fn repeated_installation_updates_the_server_certificate_but_loses_no_secret_or_chain() {
-    let (at, install) = (Workspace::new(), "install @gd/nodes --node 1 --into @etc --no-check");
+    let (at, install) = (Workspace::new(), "node install @gd/nodes --node 1 --into @etc --no-check");
     at.run(&format!("init @gd {THREE_HOSTS}"));
     let root = Root::generate("中国电信", ca::now()).expect("a root");
     let request = Request::from_pem(&at.read("gd/nodes/tls/44.csr")).expect("a request");
@@ -248,10 +241,10 @@ fn repeated_installation_updates_the_server_certificate_but_loses_no_secret_or_c
 
     at.run(&format!("init @other {THREE_HOSTS}"));
     let installed = at.read("etc/node.toml");
-    at.fails("install @other/nodes --node 1 --into @etc --no-check", "secrets are never overwritten");
+    at.fails("node install @other/nodes --node 1 --into @etc --no-check", "secrets are never overwritten");
     assert_eq!(at.read("etc/node.toml"), installed);
     fs::remove_file(at.path("other/nodes/secrets.toml")).expect("removed");
-    at.fails("install @other/nodes --node 1 --into @new --no-check", "has no secrets.toml");
+    at.fails("node install @other/nodes --node 1 --into @new --no-check", "has no secrets.toml");
     assert!(!at.path("new").exists());
 }
 
@@ -263,7 +256,7 @@ fn installation_does_not_copy_the_target_of_an_installed_link() {
     fs::create_dir(at.path("etc")).expect("a directory");
     for name in ["etc/node.toml", "etc/secrets.toml"] {
         symlink(at.path("private.toml"), at.path(name)).expect("a link");
-        at.fails("install @gd --node 1 --into @etc --no-check", &format!("{name} is a symbolic link"));
+        at.fails("node install @gd --node 1 --into @etc --no-check", &format!("{name} is a symbolic link"));
         fs::remove_file(at.path(name)).expect("removed");
     }
     assert_eq!(fs::read_dir(at.path("etc")).expect("a directory").count(), 0);

@@ -22,7 +22,7 @@ pub(super) fn problems(report: &Report, lag_max: u64) -> Vec<String> {
     for other in &report.provinces {
         let province = &other.province;
         if other.reachable == Some(false) {
-            problems.push(format!("province {province} cannot be reached: see `mpss check nation`"));
+            problems.push(format!("province {province} cannot be reached: see `mpss node check-nation`"));
         } else {
             let silent = other.nodes.iter().filter(|(_, responds)| !responds);
             problems.extend(silent.map(|(url, _)| format!("province {province}: {url} does not respond")));
@@ -103,7 +103,7 @@ pub(super) fn warnings(report: &Report) -> Vec<String> {
         let province = &group[0].province;
         if group.iter().any(|node| node.closed) {
             warnings.push(format!(
-                "province {province}: closed after a restore until two users open it; invite them with `mpss user recover NAME` (docs/how-to/restore.md)"
+                "province {province}: closed after a restore until two users open it; invite them with `mpss admin user recover NAME` (docs/how-to/restore.md)"
             ));
         }
         if group.iter().any(|node| node.payouts_held) {

@@ -18,7 +18,7 @@ use poll::Report;
 pub(super) fn run(arguments: &StatusArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
     arguments.url.iter().try_for_each(|url| check_url(url))?;
-    let target = Target::new(arguments.url.first().map(String::as_str), &arguments.config)?;
+    let target = Target::new(arguments.url.first().map(String::as_str), &arguments.credentials, &arguments.config)?;
     target.runtime.block_on(Box::pin(watch(arguments, &target, printer)))
 }
 

@@ -1,4 +1,4 @@
-//! `mpss verify-close`: verifies signatures, hash chain and sums of day certificates offline (accounting 6.4).
+//! `mpss finance verify-close`: verifies signatures, hash chain and sums of day certificates offline (accounting 6.4).
 
 mod closed_day;
 #[cfg(test)]
@@ -16,6 +16,7 @@ use super::{Failure, Printer};
 
 /// Prints one line per file, and fails if any file is invalid.
 pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Result<(), Failure> {
+    printer.set_json(arguments.json);
     let read =
         |path: &Path| std::fs::read(path).map_err(|error| Failure::usage(format!("{}: {error}", path.display())));
     let mut trusted = Vec::new();
@@ -37,6 +38,7 @@ pub(super) fn run(arguments: &VerifyCloseArguments, printer: &mut Printer) -> Re
             }
         }
     }
+    printer.record("not_verified", &bad);
     if bad.is_empty() { Ok(()) } else { Err(Failure::check(format!("not verified: {}", bad.join(", ")))) }
 }
 

@@ -166,7 +166,7 @@ pub fn of_storage(context: &Context) -> Vec<Alarm> {
 fn describe_loss(JournalLoss { range, unanswered, .. }: &JournalLoss) -> String {
     if unanswered.is_empty() {
         format!(
-            "records are lost on every replica: {range}; try `mpss verify --merge` before `mpss accept-loss` (docs/how-to/storage.md)"
+            "records are lost on every replica: {range}; try `mpss data verify --merge` before `mpss data accept-loss` (docs/how-to/storage.md)"
         )
     } else {
         format!("records are missing: {range}; check replicas {unanswered:?}, which may still have them")
@@ -190,7 +190,7 @@ fn of_callers(context: &Context) -> Vec<Alarm> {
     }));
     let mut test = shared.test.lock();
     if let Some((object, left)) = test.take() {
-        all.push(alarms.condition(AlarmCode::Test, object.clone(), "requested with `mpss alarm test`".to_owned()));
+        all.push(alarms.condition(AlarmCode::Test, object.clone(), "requested with `mpss node test-alarm`".to_owned()));
         *test = (left > 1).then(|| (object, left - 1));
     }
     all

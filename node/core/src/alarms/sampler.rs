@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use mpss_alarms::resources::ResourceUse;
 use mpss_alarms::windows::{self, CommitHistory, CounterWindow, SpaceTrend, StateSize};
 use mpss_alarms::{BackupHealth, CertificateHealth, DiskHealth, LinkHealth, NodeHealth, QueueHealth, ReplicaHealth};
 use mpss_alarms::{MemoryHealth, SmsHealth, TaskHealth};
@@ -71,6 +72,8 @@ pub(super) struct Sampler {
     space: SpaceTrend,
     state_size: StateSize,
     commits: CommitHistory,
+    /// The time of the previous sample, and the CPU time of the process until then.
+    cpu: Option<(Duration, Duration)>,
     /// The index of the newest snapshot, and when it appeared.
     snapshot: Option<(u64, Option<Duration>)>,
 }
@@ -136,7 +139,30 @@ impl Sampler {
                 link.since_ms = unchanged.map_or(health.sampled_at_ms, |old| old.since_ms);
             }
         }
+        self.record_resources(context, &health, now);
         health
+    }
+
+    fn record_resources(&mut self, context: &Context, health: &NodeHealth, now: Duration) {
+        let cpu = (context.env.cpu_usage)();
+        let previous = std::mem::replace(&mut self.cpu, cpu.map(|cpu| (now, cpu.time)));
+        let since_previous = cpu.zip(previous).map(|(cpu, (at, time))| {
+            (ms(cpu.time.saturating_sub(time)), ms(now - at).saturating_mul(cpu.limit_millicores) / 1_000)
+        });
+        let (cpu_ms, cpu_limit_ms) = since_previous.unwrap_or_default();
+        let disk = &health.disk;
+        let sample = ResourceUse {
+            cpu_ms,
+            cpu_limit_ms,
+            memory_bytes: health.memory.as_ref().map(|memory| memory.resident_bytes),
+            memory_limit_bytes: health.memory.as_ref().map(|memory| memory.limit_bytes),
+            disk_bytes: disk.total_bytes.and_then(|total| total.checked_sub(disk.free_bytes)),
+            disk_limit_bytes: disk.total_bytes,
+        };
+        context.alarms.with_resources(|resources| {
+            resources.cpu_limit_millicores = cpu.map(|cpu| cpu.limit_millicores);
+            resources.history.record(LogTime(health.sampled_at_ms), sample);
+        });
     }
 
     fn sms(&mut self, context: &Context, has_leader: bool, now: Duration) -> SmsHealth {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use mpss_alarms::resources::ResourceHistory;
 use mpss_alarms::windows::FailedAttempts;
 use mpss_alarms::{AlarmInfo, AlarmTable, Moment, NodeHealth, Timing};
 use mpss_config::Settings;
@@ -44,6 +45,17 @@ pub(super) struct LinkUse {
     pub(super) unanswered: u64,
 }
 
+/// This node's use of CPU, memory and disk.
+#[derive(Debug, Default)]
+pub struct Resources {
+    /// The samples.
+    pub history: ResourceHistory,
+    /// The CPU that the node may use, in thousandths of a core.
+    pub cpu_limit_millicores: Option<u64>,
+    /// Whether `history` includes what was saved before the node started.
+    pub(crate) has_loaded: bool,
+}
+
 /// The alarms and the health of a node. Cheap to clone.
 #[derive(Clone)]
 pub struct Alarms(pub(super) Arc<Inner>);
@@ -57,6 +69,7 @@ pub(super) struct Inner {
     table: Mutex<AlarmTable>,
     pub(super) open: Mutex<Arc<[AlarmInfo]>>,
     pub(super) health: Mutex<Arc<NodeHealth>>,
+    resources: Mutex<Resources>,
     pub(super) evaluated: watch::Sender<()>,
     /// The conditions that workers have found, by code and source.
     reported: Mutex<BTreeMap<(AlarmCode, String), Vec<Alarm>>>,
@@ -82,6 +95,7 @@ impl Alarms {
             table: Mutex::new(AlarmTable::new(node, timing)),
             open: Mutex::default(),
             health: Mutex::default(),
+            resources: Mutex::default(),
             evaluated: watch::Sender::new(()),
             reported: Mutex::default(),
             links: Mutex::default(),
@@ -103,6 +117,11 @@ impl Alarms {
     #[must_use]
     pub fn health(&self) -> Arc<NodeHealth> {
         self.0.health.lock().clone()
+    }
+
+    /// Calls `access` with this node's use of resources.
+    pub fn with_resources<R>(&self, access: impl FnOnce(&mut Resources) -> R) -> R {
+        access(&mut self.0.resources.lock())
     }
 
     /// Returns the health that the other replica `node` has last reported.

@@ -6,6 +6,8 @@ use std::ops::Range;
 use mpss_domain::BusinessDay;
 use mpss_runtime::Disk;
 use mpss_runtime::disk_cipher::{DiskCipher, Place};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::history::History;
 
@@ -45,7 +47,7 @@ async fn load_into(history: &mut History, data_dir: &dyn Disk) -> io::Result<()>
     let dir = data_dir.subdir(DIR).await?;
     let days: Vec<BusinessDay> = dir.list().await?.iter().filter_map(|name| name.parse().ok()).collect();
     for &day in &days[days.len().saturating_sub(RETENTION_DAYS as usize + 1)..] {
-        match read(&*dir, data_dir.cipher(), day).await {
+        match read_json(&*dir, data_dir.cipher(), (&day.to_string(), place(day))).await {
             Ok(saved) => history.merge(saved),
             Err(error) => tracing::warn!(%error, %day, "cannot read this node's service levels of a day; skipping it"),
         }
@@ -53,14 +55,34 @@ async fn load_into(history: &mut History, data_dir: &dyn Disk) -> io::Result<()>
     Ok(())
 }
 
-async fn read(dir: &dyn Disk, cipher: &DiskCipher, day: BusinessDay) -> io::Result<History> {
-    let name = day.to_string();
-    let file = dir.open_existing(&name).await?;
+/// Reads and decrypts a file. Blocks.
+pub(super) async fn read_json<T: DeserializeOwned>(
+    dir: &dyn Disk,
+    cipher: &DiskCipher,
+    (name, place): (&str, Place),
+) -> io::Result<T> {
+    let file = dir.open_existing(name).await?;
     let length = file.len().await?;
     let mut bytes = vec![0_u8; usize::try_from(length).map_err(io::Error::other)?];
     file.read_at(0, &mut bytes).await?;
-    let length = cipher.decrypt(place(day), 0, &mut bytes).map_err(io::Error::other)?;
+    let length = cipher.decrypt(place, 0, &mut bytes).map_err(io::Error::other)?;
     Ok(serde_json::from_slice(&bytes[..length])?)
+}
+
+/// Encrypts `value`, and replaces a file with it atomically. Blocks.
+pub(super) async fn write_json(
+    dir: &dyn Disk,
+    cipher: &DiskCipher,
+    (name, place): (&str, Place),
+    value: &(impl Serialize + Sync),
+) -> io::Result<()> {
+    let temporary = format!("new-{name}");
+    let mut bytes = serde_json::to_vec(value)?;
+    cipher.encrypt(cipher.active_version(), place, 0, &mut bytes);
+    let file = dir.create(&temporary, 0o600).await?;
+    file.write_at(0, &bytes).await?;
+    file.sync().await?;
+    dir.rename(&temporary, name).await
 }
 
 /// Replaces the files of the days from `first` to `last`, each atomically. Blocks.
@@ -69,16 +91,10 @@ pub(super) async fn write(
     history: &History,
     (first, last): (BusinessDay, BusinessDay),
 ) -> io::Result<()> {
-    const TEMPORARY: &str = "new";
     let (dir, cipher) = (data_dir.subdir(DIR).await?, data_dir.cipher());
     for number in first.0..=last.0 {
         let day = BusinessDay(number);
-        let (name, mut bytes) = (day.to_string(), serde_json::to_vec(&history.slice(&time_of(day, day)))?);
-        cipher.encrypt(cipher.active_version(), place(day), 0, &mut bytes);
-        let file = dir.create(TEMPORARY, 0o600).await?;
-        file.write_at(0, &bytes).await?;
-        file.sync().await?;
-        dir.rename(TEMPORARY, &name).await?;
+        write_json(&*dir, cipher, (&day.to_string(), place(day)), &history.slice(&time_of(day, day))).await?;
     }
     dir.sync_dir().await
 }

@@ -24,6 +24,7 @@ use crate::context::Context;
 pub mod files;
 pub mod history;
 pub mod recorder;
+mod resources;
 
 /// The path at which a replica serves its [`NodeHistory`] to the others.
 pub const PATH: &str = "/v1/cluster/service-levels";
@@ -62,7 +63,7 @@ pub fn start(context: &Context) -> Supervised {
 }
 
 async fn run(context: Context) {
-    futures::future::join(run_sampler(context.clone()), run_saver(context)).await;
+    futures::future::join3(run_sampler(context.clone()), resources::run(context.clone()), run_saver(context)).await;
 }
 
 async fn run_sampler(context: Context) {

@@ -157,3 +157,23 @@ async fn saved_days_are_loaded_and_a_replayed_entry_is_not_counted_again() {
     std::fs::write(node.dir.path().join(files::DIR).join(state.now().business_day().to_string()), "{").unwrap();
     assert_eq!(files::load(&*context.env.disk).await.hours.sum(&ALWAYS).orders.delivered, 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn saved_use_of_resources_is_loaded_once_after_a_restart() {
+    use mpss_alarms::resources::{ResourceSpan, ResourceUse};
+
+    let node = TestNode::start().await;
+    let context = &node.context;
+    let now = LogTime(context.env.clock.wall_ms());
+    let sample = ResourceUse { cpu_ms: 7, ..ResourceUse::default() };
+    resources::synchronize(context).await.unwrap();
+    context.alarms.with_resources(|resources| resources.history.record(now, sample));
+    resources::synchronize(context).await.unwrap();
+
+    context.alarms.with_resources(std::mem::take);
+    for _ in 0..2 {
+        resources::synchronize(context).await.unwrap();
+        let periods = context.alarms.with_resources(|resources| resources.history.periods(ResourceSpan::Day, now));
+        assert_eq!(periods.last().map(|period| period.used), Some(sample));
+    }
+}

@@ -16,6 +16,7 @@ pub mod conditions;
 mod health;
 pub mod nation;
 mod report;
+pub mod resources;
 pub mod runbook;
 mod table;
 mod timing;

@@ -86,7 +86,7 @@ impl TlsDir {
     /// Fails if the file is missing, malformed, or accessible to users other than its owner.
     pub fn read_key(&self) -> Result<ProvinceKey, TlsError> {
         if self.key.try_exists().is_ok_and(|exists| !exists) {
-            let message = "the province's key is missing; copy it from another node, or run `mpss install` again";
+            let message = "the province's key is missing; copy it from another node, or run `mpss node install` again";
             return Err(TlsError::new(message).in_file(&self.key));
         }
         read(&self.key, |text| match fs::metadata(&self.key).map_err(TlsError::new)?.mode() & 0o777 {
@@ -155,7 +155,7 @@ impl TlsDir {
     /// Fails if the province has not joined a nation, if the list is not signed by the root, or on an I/O error.
     pub fn import_list(&self, list: &str) -> Result<CaChain, TlsError> {
         let no_root =
-            || TlsError::new(format!("province {} has no root yet: run mpss join nation first", self.province));
+            || TlsError::new(format!("province {} has no root yet: run mpss ca join first", self.province));
         let mut response = self.read_chain(&self.read_key()?)?.ok_or_else(no_root)?;
         let list = RevocationList::from_pem(list, &response.root)?;
         if list.number > response.revoked.number {

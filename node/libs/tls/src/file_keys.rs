@@ -92,7 +92,7 @@ impl FileKeys {
             self.keys.iter().find_map(open).ok_or_else(|| {
                 TlsError::new(
                     "the private key is damaged, or needs a version of tls.file_key that these secrets lack; run `mpss \
-                     install` again, and restart the node",
+                     node install` again, and restart the node",
                 )
             })
         })
@@ -109,7 +109,7 @@ fn cipher(key: &[u8]) -> LessSafeKey {
     LessSafeKey::new(UnboundKey::new(&AES_256_GCM_SIV, key).expect("the length was checked"))
 }
 
-/// With GCM-SIV, a fixed nonce reveals only that two plaintexts are equal. That lets `mpss install` see what has changed.
+/// With GCM-SIV, a fixed nonce reveals only that two plaintexts are equal. That lets `mpss node install` see what has changed.
 fn nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; NONCE_LEN])
 }

@@ -6,11 +6,15 @@ use axum::http::StatusCode;
 use mpss_api::ApiProblem;
 use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditCheckpoint, endpoints};
+use mpss_compliance::pages::policy_change_cells;
+use mpss_domain::base::ids::AnyId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Refusal};
+use mpss_http::ErrorCode;
 use mpss_http::validation::field;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
 use mpss_pages::console::Console;
+use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::request::{PageRequest, PageResult};
@@ -19,6 +23,7 @@ use mpss_values::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::subjects;
 use crate::change_cells;
 
 /// Number of records that one request of the API reads.
@@ -40,7 +45,7 @@ pub(super) struct Record {
     pub(super) actor: String,
     pub(super) checker: Option<String>,
     pub(super) action: String,
-    about: Vec<String>,
+    pub(super) about: Vec<String>,
     outcome: String,
     code: Option<String>,
     pub(super) reason: Option<String>,
@@ -54,8 +59,40 @@ pub(super) fn action_title(lang: Lang, action: &str, is_own: bool) -> &str {
     match Permission::from_name(action) {
         Some(Permission::UserFactor) if is_own => lang.t("受邀激活", "Enrol by invitation"),
         Some(known) => lang.t(known.rule().zh, known.rule().en),
-        None => action,
+        None => translated(lang, action),
     }
+}
+
+/// The actions without a permission, and the reasons that the node itself records, each in Chinese and in English.
+const OWN_WORDS: &[(&str, &str, &str)] = &[
+    ("node.start", "节点启动", "Start of a node"),
+    ("node.stop", "节点停止", "Stop of a node"),
+    ("node.leader", "主节点变更", "New leader"),
+    ("node.members", "集群成员变更", "Change of the members"),
+    ("node.quarantine", "隔离异常指令", "Quarantine"),
+    ("directory.change", "省份地址簿变更", "Change of the directory"),
+    ("initial settings", "初始配置", "initial settings"),
+    ("one-time code", "动态口令", "one-time code"),
+    ("recovery code", "恢复码", "recovery code"),
+    ("company account", "统一认证", "company account"),
+    ("client certificate", "客户端证书", "client certificate"),
+    ("not enrolled", "尚未激活或已停用", "not enrolled"),
+    ("certificate from before the invitation", "证书早于本次邀请", "certificate from before the invitation"),
+    ("wrong password or code", "密码或口令错误", "wrong password or code"),
+    ("wrong code", "口令错误", "wrong code"),
+    ("code used before", "口令已用过", "code used before"),
+];
+
+fn translated(lang: Lang, text: &str) -> &str {
+    OWN_WORDS.iter().find(|(known, ..)| *known == text).map_or(text, |(_, zh, en)| lang.t(*zh, *en))
+}
+
+/// Returns the message of an error code.
+fn refusal_text(lang: Lang, code: &str) -> String {
+    let general =
+        || ErrorCode::ALL.iter().find(|known| known.code() == code).map(|known| ApiProblem::from(*known).detail_zh);
+    let refusal = Refusal::LIST.iter().find(|refusal| refusal.code == code).map(|refusal| refusal.zh.to_owned());
+    refusal.or_else(general).filter(|_| lang == Lang::Chinese).unwrap_or_else(|| code.to_owned())
 }
 
 impl Record {
@@ -71,13 +108,46 @@ impl Record {
         let query = &request.query;
         query.non_empty("user").is_none_or(|user| self.actor == user || self.checker.as_deref() == Some(user))
             && query.non_empty("permission").is_none_or(|permission| self.action == permission)
-            && query.non_empty("object").is_none_or(|object| self.about.iter().any(|about| about.contains(object)))
+            && query.non_empty("outcome").is_none_or(|outcome| self.outcome == outcome)
+            && query.non_empty("object").is_none_or(|object| {
+                self.about.iter().any(|about| about.contains(object)) || self.objects(request).contains(object)
+            })
     }
 
-    fn cells(self, lang: Lang) -> [Cell; 7] {
-        let changes = ApprovalChange::between([&self.before, &self.after]);
-        let shown = changes.iter().take(CHANGES_MAX).map(|change| {
-            let [name, before, after] = change_cells::cells(lang, &self.action, change).map(|cell| cell.plain_text());
+    /// Returns what the record is about, by name. The action already says which endpoint was read.
+    fn objects(&self, request: &PageRequest) -> String {
+        let is_endpoint =
+            |about: &str| about.contains('_') && about.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
+        // The name of a user, a token or a channel could be mistaken for another kind of object. An export is verbatim.
+        if ["user.", "token.", "channel."].iter().any(|start| self.action.starts_with(start)) || request.wants_csv() {
+            return self.about.join(" · ");
+        }
+        let shown = self.about.iter().filter(|about| self.outcome != "read" || !is_endpoint(about));
+        let names = shown.map(|about| match subjects::name(request, about) {
+            // Two records may have one name.
+            name if name != *about && about.parse::<AnyId>().is_ok() => format!("{name} ({about})"),
+            name => name,
+        });
+        let names = names.filter(|name| !name.is_empty());
+        names.collect::<Vec<_>>().join(" · ")
+    }
+
+    /// Returns the changes, each with its label and its values if the policy or a task declares its field.
+    pub(super) fn changes(&self, request: &PageRequest) -> Vec<(ApprovalChange, Option<[Cell; 3]>)> {
+        let mut all = request.describe_sides(&self.action, &self.about, [&self.before, &self.after]);
+        all.retain(|(change, _)| !change_cells::is_technical(&self.action, change));
+        for (change, cells) in &mut all {
+            *cells = policy_change_cells(request.lang, change).or(cells.take());
+        }
+        all
+    }
+
+    fn cells(self, request: &PageRequest) -> [Cell; 7] {
+        let lang = request.lang;
+        let changes = self.changes(request);
+        let shown = changes.iter().take(CHANGES_MAX).map(|(change, declared)| {
+            let cells = declared.clone().unwrap_or_else(|| change_cells::cells(lang, &self.action, change));
+            let [name, before, after] = cells.map(|cell| cell.plain_text());
             match (before.is_empty(), after.is_empty()) {
                 (true, _) => format!("{name}: {after}"),
                 (false, true) => format!("{name}: {before} → {}", lang.t("无", "none")),
@@ -86,14 +156,20 @@ impl Record {
         });
         let changes = shown.chain((changes.len() > CHANGES_MAX).then(|| "…".to_owned())).collect::<Vec<_>>();
         let title = Cell::text(self.title(lang));
+        let objects = Cell::with_code(self.objects(request));
         [
             Cell::count(self.n),
             Cell::time(self.at),
-            Cell::text(self.actor),
+            Cell::text(if self.actor.contains(':') || self.actor == "node" {
+                subjects::name(request, &self.actor).replace('`', "")
+            } else {
+                self.actor
+            }),
             Cell::maybe(self.checker),
-            title.caption(self.reason.unwrap_or_default()),
-            Cell::text(self.about.join(" · ")).caption(changes.join("; ")),
-            Cell::status(lang, &self.outcome).caption(self.code.unwrap_or_default()),
+            title.caption(translated(lang, &self.reason.unwrap_or_default())),
+            objects.caption(changes.join("; ")),
+            Cell::status(lang, &self.outcome)
+                .caption(self.code.map(|code| refusal_text(lang, &code)).unwrap_or_default()),
         ]
     }
 }
@@ -103,11 +179,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     // The records come from the API, which audits the read.
     let console = Console::open(&request, Permission::SpRead).await?;
     let (query, mut page) = (&request.query, PageBuilder::named(&request, AUDIT));
-    if let Err(problem) = add_witnesses(&console, &mut page).await {
-        page.warning(&FormError::of(&problem, console.lang).text);
-    }
-    page.heading(console.t("记录", "Records"));
-    page.form(filter_form(&request));
+    page.form(filter_form(&console));
 
     let (oldest, newest) = match period(&console) {
         Ok((oldest, newest)) => (oldest, query.get("upto").parse().unwrap_or(newest).min(newest)),
@@ -135,8 +207,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if is_export && upto > oldest {
         // A truncated export would be mistaken for a complete one.
         let text = console.t(
-            "记录过多，无法一次导出。请缩短时间范围，或使用 mpss audit export。",
-            "Too many records to export at once. Choose a shorter period, or use mpss audit export.",
+            "记录过多，无法一次导出。请缩短时间范围。",
+            "Too many records to export at once. Choose a shorter period, or use mpss admin audit export.",
         );
         return Ok(request.message(StatusCode::BAD_REQUEST, text, "invalid_choice"));
     }
@@ -152,27 +224,40 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         console.t("对象与变更", "Object and changes"),
         console.t("结果", "Outcome"),
     ]);
-    let table = page.listing(table, found, |record| record.cells(console.lang));
+    let table = page.listing(table, found, |record| record.cells(console.request));
     page.table_or(table, console.t("没有符合条件的记录。", "No matching records."));
-    let first = upto + 1;
-    page.hint(&console.t(
-        format!("已检索第 {first} 至 {newest} 条记录。带验证证明的导出请使用 mpss audit export。"),
-        format!("Searched records {first} to {newest}. For an export with proofs, use mpss audit export."),
-    ));
     if upto > oldest {
+        page.hint(
+            console.t(
+                "记录较多，以上只检索了最近的一部分。",
+                "There are many records, and only the latest were searched.",
+            ),
+        );
         let earlier = request.link(AUDIT, &[("page", ""), ("upto", &upto.to_string())]);
         page.links(vec![Cell::text(console.t("检索更早的记录", "Search earlier records")).link(earlier)]);
     }
+    page.heading(console.t("防篡改签名", "Signatures against tampering"));
+    if let Err(problem) = add_witnesses(&console, &mut page).await {
+        page.warning(&FormError::of(&problem, console.lang).text);
+    }
+    let proofs = console.t(
+        "带验证证明的导出请使用 `mpss admin audit export`。",
+        "For an export with proofs, use `mpss admin audit export`.",
+    );
+    page.list(vec![(Cell::with_code(proofs), Cell::default())]);
     Ok(page.render(None))
 }
 
 /// Returns the number of the last record before the requested period, and of the last one in it.
 fn period(console: &Console<'_>) -> Result<(u64, u64), ApiProblem> {
-    let minute = |name: &'static str| {
+    // The form has days. A link may name minutes.
+    let minute = |name: &'static str, of_day: &str| {
         let given = console.request.query.non_empty(name);
+        let given = given.map(|text| if text.contains('T') { text.to_owned() } else { format!("{text}T{of_day}") });
         given.map(|text| field::time(name, &format!("{text}:00+08:00"))).transpose()
     };
-    let (since, until) = (minute("since")?, minute("until")?);
+    let since = minute("since", "00:00")?;
+    let until = minute("until", "23:59")?;
     let end = until.map_or(LogTime(u64::MAX), |minute| minute.plus_ms(60_000));
     Ok((count_before(console, since.unwrap_or_default())?, count_before(console, end)?))
 }
@@ -227,27 +312,38 @@ async fn add_witnesses(console: &Console<'_>, page: &mut PageBuilder<'_>) -> Res
         };
         // The second line of a checkpoint is the size of the tree.
         let size = checkpoint.note.lines().nth(1).unwrap_or_default();
-        table.row([Cell::text(witness), Cell::time(checkpoint.at), Cell::count(size), status]);
+        // A witness is named by its province's code and a domain.
+        let name = console.request.province_name(witness.split('.').next().unwrap_or(witness));
+        table.row([Cell::text(name), Cell::time(checkpoint.at), Cell::count(size), status]);
     }
     page.table_or(table, console.t("近期的检查点均无见证方联署。", "No witness has cosigned a recent checkpoint."));
     Ok(())
 }
 
-fn filter_form(request: &PageRequest) -> Form {
+fn filter_form(console: &Console<'_>) -> Form {
+    let request = console.request;
+    let lang = console.lang;
+    let all = || [(String::new(), lang.t("全部", "All").to_owned())].into_iter();
+    let select = |name, label, options: Vec<(String, String)>| {
+        Field::select(name, label, all().chain(options)).value(request.query.get(name))
+    };
+    let mut users: Vec<_> = console.state.staff_users().map(|(name, _)| name.to_string()).collect();
+    users.extend(request.query.non_empty("user").map(str::to_owned).filter(|user| !users.contains(user)));
+    let users = users.into_iter().map(|name| (name.clone(), name)).collect();
     let rules = Permission::ALL.iter().map(|permission| permission.rule());
-    let permissions =
-        [("", request.t("全部", "All"))].into_iter().chain(rules.map(|rule| (rule.name, request.t(rule.zh, rule.en))));
+    let permissions = rules.map(|rule| (rule.name.to_owned(), lang.t(rule.zh, rule.en).to_owned())).collect();
+    let outcomes = ["done", "requested", "refused", "expired", "read"];
+    let outcomes = outcomes.map(|name| (name.to_owned(), label(lang, name).to_owned())).into();
     let text = |name, label| Field::text(name, label).value(request.query.get(name));
-    let minute = |name, label| Field::input(name, label, "type=datetime-local").value(request.query.get(name));
+    let day = |name, label| Field::day(name, label).value(request.query.get(name));
+    let user_label = lang.t("经办人或复核人", "Actor or checker");
     Form::get(AUDIT)
-        .field(text("user", request.t("经办人或复核人", "Actor or checker")))
-        .field(
-            Field::select("permission", request.t("操作", "Action"), permissions)
-                .value(request.query.get("permission")),
-        )
-        .field(text("object", request.t("对象", "Object")))
-        .field(text("msisdn", request.t("手机号码", "Phone number")))
-        .field(minute("since", request.t("起始时间", "From")))
-        .field(minute("until", request.t("截止时间", "To")))
-        .button(request.t("搜索", "Search"))
+        .field(day("since", lang.t("起始日期", "From")))
+        .field(day("until", lang.t("截止日期", "To")))
+        .field(select("user", user_label, users).or_text(user_label))
+        .field(select("permission", lang.t("操作", "Action"), permissions))
+        .field(select("outcome", lang.t("结果", "Outcome"), outcomes))
+        .field(text("object", lang.t("对象的名称或编号", "Name or ID of the object")))
+        .field(text("msisdn", lang.t("手机号码", "Phone number")))
+        .button(lang.t("搜索", "Search"))
 }

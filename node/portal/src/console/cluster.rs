@@ -1,6 +1,6 @@
 //! The province's replicas, queues and external links (source §11). The page works without a leader.
 
-use mpss_client::{NodeHealth, StorageResponse, TaskHealth, TopologyNode, TopologyState, byte_size, endpoints};
+use mpss_client::{NodeHealth, StorageResponse, TopologyNode, TopologyState, byte_size, endpoints};
 use mpss_domain::LogTime;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
@@ -11,13 +11,12 @@ use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::CLUSTER;
 
 use super::health::{Group, Replica, days_left, link_status, since, since_caption};
+use super::subjects::{queue_name, system_name};
 
 /// An item that has waited this long in a queue is highlighted, in ms.
 const OLD_ITEM_MS: u64 = 300_000;
 /// The query parameter with the number of the voter whose replacement is shown.
 const REPLACE: &str = "replace";
-/// The query parameter with the number of the node whose supervision tree is shown.
-const TASKS: &str = "tasks";
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::GroupRead)?;
@@ -27,7 +26,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::named(&request, CLUSTER);
     page.live();
     let next = group.unused_number.to_string();
-    page.operation_buttons(&["change_members", "start_scrub"], &[("change", "add_learner"), ("node", &next)]);
+    page.operation_buttons(&["add_learner"], &[("node", &next)]);
     for replica in group.replicas.iter().filter(|replica| replica.is_down()) {
         page.warning(&down_warning(lang, replica.node, since(place(replica).as_ref(), TopologyState::Down)));
     }
@@ -46,19 +45,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (lang.t("在线投票节点", "Voters up"), Cell::count(format!("{up} / {all}")).highlighted(up < all)),
         (lang.t("容错能力", "Fault tolerance"), spare),
         (lang.t("主节点", "Leader"), Cell::text(leader)),
-        (lang.t("任期", "Term"), Cell::count(group.term)),
     ]);
     let replaced = request.query.get(REPLACE).parse::<u64>().ok();
     if let Some(old) = group.replicas.iter().find(|replica| replica.votes && Some(replica.node) == replaced) {
         add_replacement(&mut page, &group, old.node);
-    }
-    let selected = request.query.get(TASKS).parse::<u64>().ok();
-    if let Some(replica) = group.replicas.iter().find(|replica| Some(replica.node) == selected) {
-        let title = lang.t(format!("节点 {} 的后台任务", replica.node), format!("Tasks of node {}", replica.node));
-        let tree = replica.report.as_ref().map_or(&[][..], |report| &report.health.tasks);
-        page.panel(&title, None, |page| {
-            page.table_or(tasks(lang, tree), lang.t("该节点无响应。", "The node does not respond."));
-        });
     }
     page.columns(|page| {
         for replica in &group.replicas {
@@ -76,6 +66,11 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         });
     }
     Ok(page.render(None))
+}
+
+/// Returns the path of a node's page.
+pub(super) fn node_path(node: u64) -> String {
+    format!("{CLUSTER}/nodes/{node}")
 }
 
 pub(super) fn node_name(lang: Lang, node: u64) -> String {
@@ -102,14 +97,17 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
     let lag = lag.unwrap_or_else(|| lang.t("未知", "Unknown").to_owned());
     let mut facts = vec![
         (lang.t("状态", "Status"), replica.status(lang, place)),
-        (lang.t("站点", "Site"), Cell::maybe(place.and_then(|place| place.site.as_deref()))),
+        (
+            lang.t("站点", "Site"),
+            Cell::maybe(place.and_then(|place| place.site.as_deref()).filter(|site| *site != "default")),
+        ),
         (lang.t("地址", "Address"), Cell::text(&replica.raft_address)),
         (lang.t("同步延迟", "Lag"), Cell::text(lag).caption(lag_time.unwrap_or_default())),
     ];
-    facts.extend(replica.report.iter().flat_map(|report| details(lang, report, replica)));
+    facts.extend(replica.report.iter().flat_map(|report| details(lang, report)));
 
     let action = |change: &'static str, label: &'static str, consequence: &'static str| {
-        let form = request.row_action("change_members", CLUSTER, &[("change", change), ("node", node.as_str())]);
+        let form = request.row_action(change, CLUSTER, &[("node", node.as_str())]);
         form.map(|form| form.confirm(label, consequence))
     };
     let mut forms = Vec::new();
@@ -128,8 +126,20 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
         );
         forms.extend(action("drain", lang.t("排空", "Drain"), consequence));
     }
-    let removal =
-        request.operation_link("change_members", CLUSTER, &[("change", "remove_learner"), ("node", node.as_str())]);
+    let button =
+        |task, label| request.row_action(task, CLUSTER, &[("node", node.as_str())]).map(|form| form.quiet(label));
+    if let Some(report) = &replica.report {
+        forms.extend(
+            button("start_backup", lang.t("立即备份", "Back up now")).filter(|_| report.health.backup.is_some()),
+        );
+        forms.extend(button("start_scrub", lang.t("校验数据", "Check the data")));
+    }
+    let voters = group.replicas.iter().filter(|other| other.votes || other.node == replica.node);
+    let voters = voters.map(|voter| voter.node.to_string()).collect::<Vec<_>>().join(",");
+    let promotion = request.operation_link("change_voters", CLUSTER, &[("voters", &voters)]);
+    let promotion = promotion.filter(|_| !replica.votes && !is_down);
+    let promotion = promotion.map(|(_, link)| Cell::text(lang.t("参与投票…", "Let it vote…")).link(link));
+    let removal = request.operation_link("remove_learner", CLUSTER, &[("node", node.as_str())]);
     let link = removal.map(|(_, removal)| {
         if replica.votes {
             Cell::text(lang.t("替换…", "Replace…")).link(format!("{CLUSTER}?{REPLACE}={node}"))
@@ -137,15 +147,15 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
             Cell::text(lang.t("移除…", "Remove…")).link(removal)
         }
     });
-    let tasks_link = Cell::text(lang.t("后台任务", "Tasks")).link(format!("{CLUSTER}?{TASKS}={node}"));
+    let resources_link = Cell::text(lang.t("资源用量", "Resources")).link(node_path(replica.node));
     let role = if is_down { label(lang, "unreachable") } else { replica.role.label(lang) };
-    page.panel(&format!("{} · {role}", node_name(lang, replica.node)), None, |page| {
+    page.panel(&format!("{} · {role}", node_name(lang, replica.node)), Some(node_path(replica.node)), |page| {
         page.facts(facts);
         page.button_row(|page| {
             for form in forms {
                 page.form(form);
             }
-            page.links([tasks_link].into_iter().chain(link).collect());
+            page.links([resources_link].into_iter().chain(promotion).chain(link).collect());
         });
     });
 }
@@ -156,18 +166,18 @@ fn add_replacement(page: &mut PageBuilder<'_>, group: &Group, old: u64) {
     let lang = page.layout.lang;
     let new = group.unused_number.to_string();
     let back = format!("{CLUSTER}?{REPLACE}={old}");
-    let link = |text: String, values: &[(&str, &str)]| {
-        request.operation_link("change_members", &back, values).map(|(_, link)| Cell::text(text).link(link))
+    let link = |text: String, task: &str, values: &[(&str, &str)]| {
+        request.operation_link(task, &back, values).map(|(_, link)| Cell::text(text).link(link))
     };
     let text = lang.t(format!("添加学习节点 {new}"), format!("Add node {new} as a learner"));
-    let mut steps = Vec::from_iter(link(text, &[("change", "add_learner"), ("node", new.as_str())]));
+    let mut steps = Vec::from_iter(link(text, "add_learner", &[("node", new.as_str())]));
     for learner in group.replicas.iter().filter(|replica| !replica.votes && !replica.is_down()) {
         let kept = group.replicas.iter().filter(|replica| replica.votes && replica.node != old);
         let voters = kept.chain([learner]).map(|voter| voter.node.to_string()).collect::<Vec<_>>().join(",");
         let node = learner.node;
         let text =
             lang.t(format!("由节点 {node} 接替节点 {old}"), format!("Let node {node} vote in place of node {old}"));
-        steps.extend(link(text, &[("change", "change_voters"), ("voters", voters.as_str())]));
+        steps.extend(link(text, "change_voters", &[("voters", voters.as_str())]));
     }
     page.panel(&lang.t(format!("替换节点 {old}"), format!("Replace node {old}")), None, |page| {
         page.note(lang.t(
@@ -179,7 +189,7 @@ fn add_replacement(page: &mut PageBuilder<'_>, group: &Group, old: u64) {
 }
 
 /// Returns what a replica reports about itself.
-fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'static str, Cell)> {
+fn details(lang: Lang, report: &StorageResponse) -> Vec<(&'static str, Cell)> {
     let (health, disk) = (&report.health, &report.health.disk);
     let ago = |ms| lang.t(format!("{}前", lang.duration(ms)), format!("{} ago", lang.duration(ms)));
     let until_full = disk.hours_until_full.map(|hours| lang.duration(hours.saturating_mul(3_600_000)));
@@ -193,8 +203,10 @@ fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'st
     };
     let rebuilt = (report.journal.missing_bytes > 0).then_some(report.journal.percent);
     let rebuilt = rebuilt.map(|percent| lang.t(format!("重建中 {percent}%"), format!("rebuilding, {percent}%")));
-    let version =
-        replica.newest_state_version.map(|version| format!("{} {version}", lang.t("状态版本", "state version")));
+    let scrubbed = report.scrub.iter().filter_map(|part| part.finished_at).max();
+    let unrepaired: usize = report.scrub.iter().map(|part| part.unrepaired.len()).sum();
+    let damage = (unrepaired > 0)
+        .then(|| lang.t(format!("{unrepaired} 处损坏未能修复"), format!("Unrepaired damage: {unrepaired}")));
     let failures: u64 = health.tasks.iter().map(|task| task.failures).sum();
     let sign = if health.clock_ahead_ms < 0 { "-" } else { "" };
     let expiry = health.certificates.iter().map(|certificate| certificate.days_left).min();
@@ -207,50 +219,29 @@ fn details(lang: Lang, report: &StorageResponse, replica: &Replica) -> Vec<(&'st
         (lang.t("流水", "Journal"), Cell::text(byte_size(report.journal.bytes)).caption(rebuilt.unwrap_or_default())),
         (lang.t("最近快照", "Last snapshot"), Cell::maybe(health.snapshot_age_ms.map(ago))),
         (lang.t("最近备份", "Last backup"), backup),
+        (
+            lang.t("最近校验", "Last scrub"),
+            scrubbed.map(Cell::time).unwrap_or_default().caption(damage.unwrap_or_default()),
+        ),
         (lang.t("证书剩余天数", "Certificate days left"), expiry.map(days_left).unwrap_or_default()),
         (
             lang.t("时钟偏差", "Clock offset"),
             Cell::text(format!("{sign}{}", lang.duration(health.clock_ahead_ms.unsigned_abs()))),
         ),
         (lang.t("任务异常次数", "Task failures"), Cell::count(failures).highlighted(failures > 0)),
-        (lang.t("版本", "Build"), Cell::text(&health.build_version).caption(version.unwrap_or_default())),
+        (lang.t("软件版本", "Build"), Cell::text(&health.build_version)),
         (lang.t("启动时间", "Started"), Cell::time(LogTime(health.started_at_ms))),
     ]
-}
-
-/// Returns the supervision tree, with the tasks that have failed first.
-fn tasks(lang: Lang, tree: &[TaskHealth]) -> Table {
-    let headings = [
-        lang.t("分支", "Branch"),
-        lang.t("任务", "Task"),
-        lang.t("运行中", "Running"),
-        lang.t("异常退出后", "After a failure"),
-        lang.t("异常次数", "Failures"),
-        lang.t("最近一次异常", "Last failure"),
-    ];
-    let mut tree: Vec<_> = tree.iter().collect();
-    tree.sort_by_key(|task| std::cmp::Reverse(task.last_failure_ms));
-    Table::new(headings).with_rows(tree.into_iter().map(|task| {
-        let consequence = match task.branch.as_str() {
-            _ if task.is_essential => lang.t("节点停止", "The node stops"),
-            "requests" => lang.t("仅本次请求失败", "Only that request fails"),
-            _ => lang.t("自动重启", "Restarted"),
-        };
-        [
-            Cell::text(&task.branch),
-            Cell::text(&task.name),
-            Cell::count(task.running),
-            Cell::text(consequence),
-            Cell::count(task.failures).highlighted(task.failures > 0),
-            task.last_failure_ms.map(|ms| Cell::time(LogTime(ms))).unwrap_or_default(),
-        ]
-    }))
 }
 
 fn queues(lang: Lang, health: &NodeHealth) -> Table {
     let rows = health.queues.iter().filter(|queue| queue.count > 0).map(|queue| {
         let age = queue.oldest_age_ms.unwrap_or(0);
-        [Cell::text(&queue.name), Cell::count(queue.count), Cell::duration(lang, age).highlighted(age > OLD_ITEM_MS)]
+        [
+            Cell::text(queue_name(lang, &queue.name)),
+            Cell::count(queue.count),
+            Cell::duration(lang, age).highlighted(age > OLD_ITEM_MS),
+        ]
     });
     Table::new([lang.t("队列", "Queue"), lang.t("积压", "Items"), lang.t("最长等待", "Oldest")]).with_rows(rows)
 }
@@ -265,11 +256,7 @@ fn links(lang: Lang, health: &NodeHealth) -> Table {
     Table::new(headings).with_rows(health.links.iter().map(|link| {
         let time = link.is_up.map(|_| Cell::time(LogTime(link.since_ms)).plain_text());
         [
-            Cell::text(match link.name.as_str() {
-                "recharge" => lang.t("充值平台", "Recharge platform").to_owned(),
-                name if name.starts_with("bank") => name.replacen("bank", lang.t("银行", "Bank"), 1).replace('_', " "),
-                name => name.to_uppercase(),
-            }),
+            Cell::text(system_name(lang, &link.name)),
             link_status(lang, link).caption(since_caption(lang, time)),
             Cell::count(link.calls),
             Cell::count(link.unanswered).highlighted(link.unanswered > 0),

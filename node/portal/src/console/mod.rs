@@ -4,35 +4,42 @@
 
 use mpss_pages::page::Page;
 use mpss_pages::routes::{
-    ALARMS, AUDIT, CLUSTER, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, POLICIES, PRODUCTS, SEARCH, SERVICE_LEVELS,
-    STATISTICS, TOKENS, USERS,
+    ALARMS, AUDIT, CLUSTER, HOME, KEYS, MERCHANTS, NATION, NUMBER_PLAN, PRODUCTS, SEARCH, SERVICE_LEVELS, STATISTICS,
+    TOKENS, USERS,
 };
 
+mod account;
 pub(crate) mod alarms;
 mod audit;
 mod changes;
 mod cluster;
 mod credentials;
+mod former_owners;
 mod groups;
 mod health;
 mod merchants;
 mod nation;
+mod node;
+mod number_plan;
 mod order;
 mod overview;
 mod presets;
 mod product;
-mod rules;
 pub(crate) mod sales;
 mod search;
 mod service_levels;
 mod statistics;
+pub(crate) mod subjects;
 pub(crate) mod subscriber;
+pub(crate) mod tasks;
 mod trace;
+mod transactions;
 
 pub(crate) fn pages() -> Vec<Page> {
     vec![
         Page::at(HOME).get(overview::show),
         Page::at(CLUSTER).get(cluster::show),
+        Page::at("/cluster/nodes/{id}").get(node::show),
         Page::at(NATION).get(nation::show),
         Page::at(ALARMS).get(alarms::list).post(alarms::acknowledge),
         Page::at("/alarms/runbooks/{id}").get(alarms::show_runbook),
@@ -51,8 +58,8 @@ pub(crate) fn pages() -> Vec<Page> {
         Page::at(TOKENS).get(credentials::tokens),
         Page::at("/tokens/{id}").get(credentials::token),
         Page::at(KEYS).get(credentials::keys),
-        Page::at(NUMBER_PLAN).get(rules::number_plan),
-        Page::at(POLICIES).get(rules::policies),
+        Page::at(NUMBER_PLAN).get(number_plan::show),
+        Page::at(number_plan::FILE).get(number_plan::download),
         Page::at(AUDIT).get(audit::show),
         Page::at(mpss_pages::routes::CHANGES).get(changes::show),
     ]

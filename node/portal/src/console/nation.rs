@@ -44,8 +44,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         tab(lang.t("昨天", "Yesterday"), console.days_ago(1)),
     ]);
 
-    if request.can(Permission::ProvinceDisconnect) {
-        page.quiet_button(lang.t("断开省际连接", "Disconnect a province"), format!("/operations/{DISCONNECT}"));
+    if let Some((label, link)) = request.operation_link(DISCONNECT, NATION, &[]) {
+        page.quiet_button(label, link);
     }
     let mut approvals: Vec<ApprovalResponse> = Vec::new();
     if !console.state.own_disconnections().is_empty() {
@@ -335,8 +335,8 @@ fn add_provinces(
             format!("A negative amount is what {own_name} owes that province. The row of {own_name} has the total."),
         ));
     }
-    page.hint(lang.t(
-        "断开仅暂停新业务。省份入网和吊销省级证书须使用根 CA 私钥，请通过命令行办理：入网执行 mpss ca sign 和 mpss join nation，吊销执行 mpss ca revoke。",
-        "A disconnection stops only new business. Admitting a province and revoking its certificates need the root CA's key: use mpss ca sign and mpss join nation, or mpss ca revoke.",
-    ));
+    page.list(vec![(Cell::with_code(lang.t(
+        "断开仅暂停新业务。省份入网（`mpss ca sign`、`mpss ca join`）和吊销省级证书（`mpss ca revoke`）须使用根 CA 私钥，请通过命令行办理。",
+        "A disconnection stops only new business. Admitting a province (`mpss ca sign`, `mpss ca join`) and revoking its certificates (`mpss ca revoke`) need the root CA's key.",
+    )), Cell::default())]);
 }

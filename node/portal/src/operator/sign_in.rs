@@ -1,5 +1,6 @@
 //! Staff sign-in with password and one-time code, and sign-out on all nodes.
 
+use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::Request;
@@ -8,6 +9,7 @@ use mpss_core::staff::built_in::{self, USERS};
 use mpss_domain::staff::Name;
 use mpss_domain::{Refusal, Reply};
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
+use mpss_pages::layout::{FormError, status_of};
 use mpss_pages::request::{NEXT, PageRequest, PageResult, next_query};
 use mpss_pages::routes::SIGN_IN;
 use mpss_pages::session::Identity;
@@ -18,15 +20,27 @@ pub(super) async fn show(request: PageRequest) -> Response {
 }
 
 pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Response {
+    let error = problem.map(|problem| FormError::of(problem, request.lang));
+    form(request, request.next_page(), status_of(problem), error)
+}
+
+/// Renders the sign-in form, which leads to `next`.
+pub(crate) fn form(
+    request: &PageRequest,
+    next: Option<&str>,
+    status: StatusCode,
+    error: Option<FormError>,
+) -> Response {
     let mut page = PageBuilder::new(request, request.t("登录", "Sign in"), SIGN_IN);
-    let next = request.next_page();
+    // Another page's form may also have a field `name`.
+    let entered_name = if request.path == SIGN_IN { request.form.get("name") } else { "" };
     let query = |separator: char| next.map(|path| format!("{separator}{}", next_query(path))).unwrap_or_default();
     // Omits the rest of the query, which may hold the provider's authorization code.
     page.layout.other_language = format!("{SIGN_IN}?lang={}{}", request.lang.other().code(), query('&'));
     if request.is_province_closed() {
         page.note(request.t(
-            "数据恢复后尚未开放业务，仅重新邀请的人员可以登录。请运维人员在任一节点上执行 mpss user recover，为您生成邀请链接。",
-            "The province is closed after a restore, and accepts only users who were invited again. For an invitation, run mpss user recover on a node.",
+            "数据恢复后尚未开放业务，仅重新邀请的人员可以登录。请运维人员在任一节点上执行 mpss admin user recover，为您生成邀请链接。",
+            "The province is closed after a restore, and accepts only users who were invited again. For an invitation, run mpss admin user recover on a node.",
         ));
     }
     let name = Field::input("name", request.t("用户名", "User name"), "autocomplete=username");
@@ -35,7 +49,7 @@ pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Res
     let code = request.t("动态码或恢复码", "One-time code or recovery code");
     let form = Form::post(SIGN_IN)
         .hidden(NEXT, next)
-        .field(name.value(request.form.get("name")).required())
+        .field(name.value(entered_name).required())
         .field(password.required())
         .field(Field::input("one_time_code", code, "autocomplete=one-time-code"));
     page.form(form.vertical().button(request.t("登录", "Sign in")));
@@ -52,7 +66,7 @@ pub(super) fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> Res
             }
         }
     }
-    page.render(problem)
+    page.render_with(status, error)
 }
 
 pub(super) async fn submit(request: PageRequest) -> Response {

@@ -56,7 +56,7 @@ impl NodeTls {
         let directory = directory.with_file_keys(mpss_tls::FileKeys::of(settings));
         let credentials = Credentials::open(directory, settings.node.number, Arc::new(TokioClock::new()))?;
         if credentials.chain().is_none() && !settings.other_provinces().is_empty() {
-            tracing::warn!("other provinces will not trust this node's certificate until `mpss join nation` is run");
+            tracing::warn!("other provinces will not trust this node's certificate until `mpss ca join` is run");
         }
         Ok(Self { credentials: Some(credentials), renew: Arc::default(), development_node })
     }
@@ -263,7 +263,7 @@ impl Certificates for OwnCertificates {
     }
 
     fn import_list(&self, list: &str) -> Result<(), String> {
-        let chain = self.0.chain().ok_or("this province has no root yet: run mpss join nation first")?;
+        let chain = self.0.chain().ok_or("this province has no root yet: run mpss ca join first")?;
         mpss_tls::RevocationList::from_pem(list, &chain.root).map_err(|error| {
             metrics::counter!("mpss_tls_refused_total", "listener" => "peer", "reason" => "bad_revocation_list")
                 .increment(1);

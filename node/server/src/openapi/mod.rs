@@ -47,7 +47,7 @@ Subscriber numbers have 11 digits; the prefixes `+86`, `86` and `tel:` are remov
 A write requires an `Idempotency-Key` if it lists that header, as nearly all do: the same key with the same content replays the first response, with `Idempotent-Replayed: true`; \
 with other content it is refused as `duplicate_request`. Subscribers may send requests to any node of any province. \
 Any request may have a `traceparent` header (W3C Trace Context).\n\n\
-`x-mpss-listener` names the listeners at which an operation is served, and `x-mpss-permission` its permissions in the table that `mpss permissions` prints. \
+`x-mpss-listener` names the listeners at which an operation is served, and `x-mpss-permission` its permissions in the table that `mpss admin permissions` prints. \
 In development mode one listener serves all operations and accepts the built-in tokens.\n\n\
 Errors are `application/problem+json` (RFC 9457) with a stable `code` and `number`: 400 malformed, 404 not found, 422 refused by a business rule, \
 429 and 503 not applied, retry later (`Retry-After`, `mpss-not-done: 1`), 504 outcome unknown, retry with the same key.",
@@ -66,7 +66,7 @@ Errors are `application/problem+json` (RFC 9457) with a stable `code` and `numbe
         (name = "corporate", description = "Corporate pay (集团代付): customers, payer accounts, members, phone bills and collections"),
         (name = "compliance", description = "Compliance (合规): policy, real names, risk control, the supervision of merchants, and reports"),
         (name = "accounting", description = "CDR files, reconciliation, balancing, settlement and the day-end close"),
-        (name = "imports", description = "Migration from another system, as `mpss import` performs it"),
+        (name = "imports", description = "Migration from another system, as `mpss data import` performs it"),
         (name = "number plan", description = "Number ranges, home provinces and ported numbers"),
         (name = "support", description = "Customer service: explanations of orders, work orders, account recovery and disputes"),
         (name = "staff", description = "Sessions, staff users, tokens, approvals and the audit log"),

@@ -279,7 +279,7 @@ pub fn tickets(order: &str, buyer: &str) -> Request<TicketsResponse> {
 
 /// Checks a ticket at a gate and marks it as used.
 pub fn check_ticket(code: &str) -> Request {
-    let body = CheckTicketRequest { code: code.into() };
+    let body = CheckTicketRequest { code: code.into(), sp_id: None, product_id: None };
     Request::at("POST", &["tickets", "check"]).json(body)
 }
 
@@ -392,6 +392,21 @@ pub fn sp_applications(status: &str) -> Request<ApplicationListResponse> {
     Request::at("GET", &["sp-applications"]).query(&[("status", status)])
 }
 
+/// Reads the application of an SP.
+pub fn sp_application(id: &str) -> Request<ApplicationResponse> {
+    Request::at("GET", &["sp-applications", id])
+}
+
+/// Uploads the photo or scan of a document of an SP.
+pub fn upload_scan(name: &str, file: bytes::Bytes) -> Request<ScanResponse> {
+    Request::at("POST", &["sp-documents", "scans"]).query(&[("name", name)]).body("application/octet-stream", file)
+}
+
+/// Downloads the file of a document of an application. The response is not JSON.
+pub fn scan(application: &str, sha256: &str) -> Request {
+    Request::at("GET", &["sp-applications", application, "scans", sha256])
+}
+
 /// Lists the delivery status of the SMS to a number.
 pub fn sms_list(msisdn: &str) -> Request<SmsListResponse> {
     Request::at("GET", &["sms"]).query(&[("msisdn", msisdn)])
@@ -461,6 +476,11 @@ pub fn storage() -> Request<StorageResponse> {
 /// Like [`storage`], for replica `node` of the same group.
 pub fn storage_of(node: u64) -> Request<StorageResponse> {
     storage().query(&[("node", &node.to_string())])
+}
+
+/// Gets the use of CPU, memory and disk of replica `node` in the last `hour`, `day` or `month`.
+pub fn resources_of(node: u64, span: &str) -> Request<crate::ResourcesResponse> {
+    Request::at("GET", &["resources"]).query(&[("node", &node.to_string()), ("span", span)])
 }
 
 /// Starts a scrub of all data of the node.

@@ -1,4 +1,4 @@
-//! Imports from another system. `mpss import` sends these requests.
+//! Imports from another system. `mpss data import` sends these requests.
 
 use mpss_formats::migration::FileError;
 use mpss_values::{AccountId, BindingId, ImportStatus, SpId, Timestamp, YuanSum};

@@ -44,6 +44,7 @@ pub use cluster::*;
 pub use fulfilment::*;
 pub use line_results::*;
 pub use mpss_alarms::nation::{GoLiveChecklist, GoLiveItem, GroupStatus, NationStatus};
+pub use mpss_alarms::resources::{ResourcePeriod, ResourceSpan, ResourceUse, ResourcesResponse};
 pub use mpss_alarms::topology::{
     Topology, TopologyDisconnection, TopologyLink, TopologyLinkKind, TopologyNode, TopologySite, TopologyState,
 };

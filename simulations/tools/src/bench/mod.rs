@@ -95,7 +95,7 @@ fn check(arguments: &BenchArguments) -> Result<(), Failure> {
     {
         return Err(Failure::usage(format!("--data-dir {}: not empty; name a new directory", dir.display())));
     }
-    for (option, path) in [("--html", Some(&arguments.html)), ("--json", arguments.json.as_ref())] {
+    for (option, path) in [("--report", Some(&arguments.html)), ("--json-report", arguments.json.as_ref())] {
         if let Some(path) = path.filter(|path| path.is_dir() || !path.with_file_name(".").is_dir()) {
             return Err(Failure::usage(format!("{option} {}: name a file in an existing directory", path.display())));
         }

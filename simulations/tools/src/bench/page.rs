@@ -85,7 +85,7 @@ impl Page {
         self.settings.extend(arguments.set.iter().map(|line| ("Setting", line.clone())));
         let path: &Path = &arguments.html;
         let written = std::fs::write(path, self.to_string());
-        written.map_err(|error| Failure::usage(format!("--html {}: {error}", path.display())))?;
+        written.map_err(|error| Failure::usage(format!("--report {}: {error}", path.display())))?;
         printer.line(format!("Report: {}", std::path::absolute(path).as_deref().unwrap_or(path).display()));
         Ok(())
     }

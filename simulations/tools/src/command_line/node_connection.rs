@@ -1,4 +1,4 @@
-//! The connection from a simulator to the nodes of `--node`.
+//! The connection from a simulator to the nodes of `--node-url`.
 
 use std::path::Path;
 use std::time::Duration;
@@ -36,11 +36,11 @@ impl NodeConnection {
         }
         let origins: Vec<_> = nodes.iter().map(|url| url.rsplit_once(':').map(|(origin, _)| origin)).collect();
         if origins.iter().any(|origin| *origin != origins[0]) {
-            return Err(Failure::usage("--node: with https, all nodes must be on one host; name only one"));
+            return Err(Failure::usage("--node-url: with https, all nodes must be on one host; name only one"));
         }
         let province = settings.node.province_id();
         let path = trust.ca.clone().or_else(|| settings.tls.dir().map(|dir| TlsDir::new(dir, province).chain));
-        let path = path.ok_or_else(|| Failure::usage("--node: https needs --ca FILE, or tls.dir in --config"))?;
+        let path = path.ok_or_else(|| Failure::usage("--node-url: https needs --ca FILE, or tls.dir in --config"))?;
         let ca = read(&path, |text| Ok(text.to_owned()))
             .map_err(|error| Failure::usage(format!("{error}; name the nodes' root.pem with --ca")))?;
         let mut urls = Vec::new();
@@ -66,7 +66,7 @@ impl NodeConnection {
         for (url, given) in self.urls.iter().zip(&self.given) {
             match client.get(url.as_str()).send().await {
                 Ok(_) => return Ok(()),
-                Err(error) => causes.push(format!("--node {given}: {}", error_chain(&error.without_url()))),
+                Err(error) => causes.push(format!("--node-url {given}: {}", error_chain(&error.without_url()))),
             }
         }
         Err(Failure::start(format!(
@@ -91,7 +91,7 @@ mod tests {
         let urls = vec!["http://127.0.0.1:1".to_owned()];
         let nodes = NodeConnection { given: urls.clone(), urls, tls: None };
         let message = nodes.probe().await.expect_err("no node listens").message;
-        assert!(message.starts_with("--node http://127.0.0.1:1: ") && message.contains("--ca"), "{message}");
+        assert!(message.starts_with("--node-url http://127.0.0.1:1: ") && message.contains("--ca"), "{message}");
         assert!(nodes.probe_tls().await.is_ok());
     }
 }

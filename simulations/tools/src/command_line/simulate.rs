@@ -70,15 +70,18 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
         Simulator::Upp(upp) => {
             (upp.listen, &upp.ready_file, upp_of(upp, &runtime)?.with_clock(clock).router(), "unified payment platform")
         }
+        Simulator::Trial(trial) => return crate::trial::run(trial, printer),
         Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, clock, printer)),
         Simulator::Voice(voice) => return call(voice, &runtime, LogTime(clock.real_ms()), printer),
     };
     runtime.block_on(serve(listen, ready.as_deref(), router.merge(control), what, printer))
 }
 
-/// Creates the SMSC simulator. With `--node`, it forwards inbound SMS to that node, signed with the key in `--config`.
+/// Creates the SMSC simulator. With `--node-url`, it forwards inbound SMS to that node, signed with the key in `--config`.
 fn sms_of(arguments: &SmsArguments, runtime: &Runtime) -> Result<SmsSimulator, Failure> {
-    let Some(config) = &arguments.config else { return Ok(SmsSimulator::new()) };
+    let Some(config) = arguments.config.as_ref().filter(|_| !arguments.node.is_empty()) else {
+        return Ok(SmsSimulator::new());
+    };
     let settings = load_settings(config)?;
     let key = settings.outbox.sms_inbound_key_bytes();
     let key = key.ok_or_else(|| {
@@ -116,9 +119,9 @@ fn call(
     runtime.block_on(nodes.probe())?;
     let http = nodes.http()?;
     let transport = runtime.block_on(async { HttpTransport::new(http, &nodes.urls, gateway.key_bytes().to_vec()) });
-    let dial = Dial { call: format!("simulated-{}", std::process::id()), caller: arguments.from, started_at };
+    let dial = Dial { call: format!("simulated-{}", std::process::id()), caller: arguments.msisdn, started_at };
     let failed = |error: CallError| match error {
-        CallError::Status(404, _) => Failure::check(format!("{error}; --node must be the address in listen.sp")),
+        CallError::Status(404, _) => Failure::check(format!("{error}; --node-url must be the address in listen.sp")),
         _ => Failure::check(error.to_string()),
     };
     let mut call = runtime.block_on(Call::dial(&transport, &dial)).map_err(failed)?;

@@ -30,11 +30,11 @@ impl SandboxClient {
     /// Returns the description of the sandbox: its SP, product and subscribers.
     pub(super) async fn sandbox(&self) -> Result<Value, Failure> {
         let found = self.client.probe(&self.url, Request::get("/sandbox"), REQUEST_TIMEOUT).await;
-        let found = found.map_err(|reason| Failure::usage(format!("--sandbox {}: {reason}", self.url)))?;
+        let found = found.map_err(|reason| Failure::usage(format!("{}: {reason}", self.url)))?;
         if found.is_success() && found.body["sp_id"].is_string() {
             Ok(found.body)
         } else {
-            Err(Failure::usage(format!("--sandbox {}: not a sandbox: {found}", self.url)))
+            Err(Failure::usage(format!("{}: not a sandbox: {found}", self.url)))
         }
     }
 

@@ -1,4 +1,4 @@
-//! `mpss sp-conformance`: runs the conformance suite against an SP in a sandbox, and reports the result.
+//! `mpss sandbox conformance`: runs the conformance suite against an SP in a sandbox, and reports the result.
 //!
 //! The suite observes the SP only through the sandbox's traffic log, and uses only the platform's public API. The
 //! report is available as text, JSON and HTML.
@@ -18,7 +18,7 @@ use client::SandboxClient;
 use report::Report;
 use scenarios::{CaseResult, Run};
 
-/// Runs `mpss sp-conformance`.
+/// Runs `mpss sandbox conformance`.
 pub(crate) fn run(arguments: &ConformanceArguments, printer: &mut Printer) -> Result<(), Failure> {
     let cases = selected_cases(&arguments.only)?;
     client_runtime()?.block_on(run_all(arguments, &cases, printer))
@@ -57,10 +57,10 @@ async fn run_all(
     report.end();
     if let Some(path) = &arguments.json {
         let text = serde_json::to_string_pretty(&report).expect("a report can be written as JSON");
-        write(path, &text, "--json")?;
+        write(path, &text, "--json-report")?;
     }
     if let Some(path) = &arguments.html {
-        write(path, &report.page()?, "--html")?;
+        write(path, &report.page()?, "--report")?;
     }
     printer.line("");
     let summary = report.summary();

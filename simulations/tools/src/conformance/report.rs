@@ -116,7 +116,7 @@ impl Report {
 
     /// Renders the report as HTML.
     pub(super) fn page(&self) -> Result<String, Failure> {
-        self.render().map_err(|error| Failure::start(format!("--html: {error}")))
+        self.render().map_err(|error| Failure::start(format!("--report: {error}")))
     }
 }
 

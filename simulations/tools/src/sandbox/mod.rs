@@ -193,6 +193,6 @@ fn print_instructions(data: &TestData, url: &str, webhook_url: &str, cluster: &D
         let json = "-H 'content-type: application/json'";
         printer.line(format!("  curl -X PUT {url}/sandbox/{what} {json} -d '{body}'"));
     }
-    printer.line(format!("  mpss sp-conformance --sandbox {url}"));
+    printer.line(format!("  mpss sandbox conformance {url}"));
     printer.line("\nno data is kept; press Ctrl-C to stop");
 }

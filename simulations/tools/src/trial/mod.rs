@@ -1,4 +1,4 @@
-//! `mpss trial`: sets up and uses the nation of `deploy/compose/compose.yaml`, whose images have no shell.
+//! `mpss simulate trial`: sets up and uses the nation of `deploy/compose/compose.yaml`, whose images have no shell.
 //!
 //! It has no privileged access to the nodes: it runs an administrator's commands, and then calls the API over TLS.
 

@@ -126,7 +126,7 @@ pub(super) async fn wait_for<T, E: Display>(
     done.map_err(|reason| Failure::check(format!("{reason}; see `docker compose ps --all` and `docker compose logs`")))
 }
 
-/// Reads a file that `mpss trial setup` has written.
+/// Reads a file that `mpss simulate trial setup` has written.
 pub(super) fn read(path: &Path) -> Result<String, Failure> {
     let text = std::fs::read_to_string(path);
     text.map_err(|error| Failure::start(format!("{}: {error}; run `docker compose up` first", path.display())))

@@ -1,4 +1,4 @@
-//! `mpss trial seed`: everything from the first users to the first roaming purchase.
+//! `mpss simulate trial seed`: everything from the first users to the first roaming purchase.
 
 use std::path::Path;
 

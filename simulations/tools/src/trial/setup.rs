@@ -1,4 +1,4 @@
-//! `mpss trial setup`: runs the commands with which administrators create a nation.
+//! `mpss simulate trial setup`: runs the commands with which administrators create a nation.
 
 use std::fs::{self, Permissions};
 use std::io;
@@ -89,7 +89,7 @@ fn create(admin: &Path, settings: &[String], printer: &mut Printer) -> Result<()
 fn install(dir: &Path, plan: GroupPlan, printer: &mut Printer) -> Result<(), Failure> {
     let name = plan.name;
     for number in NODES {
-        let line = format!("install admin/{name}/nodes --node {number} --into {} --no-check", plan.host(number));
+        let line = format!("node install admin/{name}/nodes --node {number} --into {} --no-check", plan.host(number));
         mpss(dir, &line, &[], printer)?;
     }
     for (file, extension) in [("monitor.token", "token"), ("ca.pem", "pem")] {

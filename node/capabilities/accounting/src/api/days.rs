@@ -193,7 +193,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Get the certificate of a day.
 ///
 /// A JWS (RFC 7515) in general JSON serialisation, signed with `EdDSA` by the key in `GET /v1/keys` and countersigned
-/// by the national platform. Its bytes never change. 404 until the day is certified. `mpss verify-close` checks it
+/// by the national platform. Its bytes never change. 404 until the day is certified. `mpss finance verify-close` checks it
 /// offline.
 #[utoipa::path(
     get, path = "/v1/accounting/days/{day}/certificate", tag = "accounting", operation_id = "get_day_certificate",

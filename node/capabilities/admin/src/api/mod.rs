@@ -8,6 +8,7 @@ mod staff;
 pub(crate) fn routes() -> Vec<Route> {
     let modules = [
         node::cluster::routes,
+        node::resources::routes,
         node::storage::routes,
         node::traces::routes,
         node::service_levels::routes,

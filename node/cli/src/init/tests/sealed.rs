@@ -11,7 +11,7 @@ use super::{THREE_HOSTS, Workspace};
 use crate::{Exit, ca, settings_of};
 
 const SEALED: &str = "--seal-with base64 --unseal-with base64~-d";
-const INSTALL: &str = "install @gd --node 1 --into @etc --no-check";
+const INSTALL: &str = "node install @gd --node 1 --into @etc --no-check";
 
 impl Workspace {
     /// Returns a workspace with a sealed province in `gd`, whose node 1 is installed in `etc`.
@@ -54,8 +54,8 @@ async fn sealed_province_is_installed_renewed_and_moved_without_a_plaintext_key(
     at.run("ca request --province 44 --dir @next --config @etc/node.toml");
     at.run(INSTALL);
     assert!(at.certificate("etc/tls/server.pem").is_valid_for("d.test"));
-    at.run("install @etc --join --into @joined --no-check");
-    at.run("join group --config @joined/node.toml --data-dir @data --host d.test --number 4 --prepare");
+    at.run("node install @etc --join --into @joined --no-check");
+    at.run("node join --config @joined/node.toml --data-dir @data --host d.test --node 4 --prepare");
     at.run(&format!("init @new --from @gd --hosts e.test --first-number 5 {SEALED}"));
     at.run(&format!("init @other --from @etc --hosts f.test --first-number 6 {SEALED}"));
     assert_eq!(at.certificate("new/ca.pem"), at.certificate("gd/ca.pem"));
@@ -91,7 +91,7 @@ fn removal_of_a_key_needs_confirmation_and_keeps_only_a_sealed_copy() {
         }
         let file = format!("gd/nodes/secrets.{name}");
         let before = at.read(&file);
-        at.fails("secrets remove @gd vault.keys.2", "mpss keys rotate vault");
+        at.fails("secrets remove @gd vault.keys.2", "mpss secrets rotate vault");
         assert_eq!(at.read(&file), before);
         at.run("secrets remove @gd vault.keys.2 --unused");
         at.run("secrets set @gd sp.webhook_key --random");
@@ -187,7 +187,7 @@ async fn rotated_versions_reach_a_node_and_an_older_copy_does_not_undo_them() {
         at.run(INSTALL);
         assert_eq!(at.active_version(key), "2");
     }
-    at.run("install @older --node 1 --into @etc --no-check");
+    at.run("node install @older --node 1 --into @etc --no-check");
     at.run("ca server @gd");
     at.assert_sealed("etc/node.toml");
     let settings = at.settings("etc/node.toml");
@@ -241,16 +241,16 @@ async fn installed_province_is_sealed_later_and_moves_to_another_hsm() {
     at.run(&format!("init @gd {THREE_HOSTS}"));
     at.run("init @plain --from @gd --hosts 192.0.2.1");
     at.run(INSTALL);
-    at.run("install @gd --join --into @joined --no-check");
-    at.run("join group --config @joined/node.toml --data-dir @data --host d.test --number 4 --prepare");
+    at.run("node install @gd --join --into @joined --no-check");
+    at.run("node join --config @joined/node.toml --data-dir @data --host d.test --node 4 --prepare");
     let disk_key = at.settings("etc/node.toml").disk.key.clone();
     at.fails("secrets seal @gd", "--seal-with");
     for commands in [SEALED, "--seal-with base32 --unseal-with base32~-d"] {
         at.run(&format!("secrets seal @gd {commands}"));
         at.run(INSTALL);
-        at.run("install @gd --into @joined --no-check");
+        at.run("node install @gd --into @joined --no-check");
         if at.path("plain").exists() {
-            at.fails("install @plain --node 1 --into @etc --no-check", "lacks tls.file_key");
+            at.fails("node install @plain --node 1 --into @etc --no-check", "lacks tls.file_key");
             fs::remove_dir_all(at.path("plain")).expect("removed");
         }
         for config in ["etc/node.toml", "joined/node.toml"] {

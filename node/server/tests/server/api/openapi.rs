@@ -270,6 +270,8 @@ const UNPAGED: &[&str] = &[
     "get_statistics",
     // The losses that operators have accepted.
     "get_storage",
+    // At most 60 periods.
+    "get_resources",
 ];
 
 /// Returns true if `schema` is an array, or has one within `depth` levels of fields.

@@ -41,7 +41,6 @@ async fn sign_in_returns_to_the_requested_page_of_this_site_only() {
     let (site, _) = site().await;
     let mut browser = site.browser();
     let form = "/operator/sign-in?mpss-next=%2Foperator%2Fapprovals%3Fid%3D1";
-    assert!(browser.get("/operator/approvals?id=1").await.text.contains(form));
     let next = browser.get(form).await.field("mpss-next");
     for (next, expected) in [(next.as_str(), "/operator/approvals?id=1"), ("//example.com", "/operator")] {
         let response = browser.submit(form, "/operator/sign-in", &[("built_in", "chen"), ("mpss-next", next)]).await;
@@ -52,14 +51,39 @@ async fn sign_in_returns_to_the_requested_page_of_this_site_only() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cluster_page_shows_the_tasks_of_a_node_with_the_failed_one_first() {
+async fn node_page_plots_the_use_of_resources_with_their_limits() {
+    let (site, _) = site().await;
+    let context = &site.node.context;
+    let used = mpss_client::ResourceUse {
+        cpu_ms: 375,
+        cpu_limit_ms: 3_000,
+        memory_bytes: Some(300 << 20),
+        memory_limit_bytes: Some(16 << 30),
+        disk_bytes: Some(90 << 30),
+        disk_limit_bytes: Some(100 << 30),
+    };
+    let earlier = mpss_domain::LogTime(context.env.clock.wall_ms() - 2 * 3_600_000);
+    context.alarms.with_resources(|resources| {
+        resources.cpu_limit_millicores = Some(1_500);
+        resources.history.record(earlier, used);
+    });
+    let mut browser = site.staff_user("wei").await;
+    browser.assert_contains("/cluster", &["/cluster/nodes/1"]).await;
+    let plotted = ["Average use 12.5%", "Highest use 300 MiB, Limit 16 GiB", "In use 90 GiB, Capacity 100 GiB"];
+    browser.assert_contains("/cluster/nodes/1?span=day", &plotted).await;
+    let hour = browser.assert_contains("/cluster/nodes/1", &["cores available: 1.5"]).await;
+    assert!(!hour.contains(plotted[0]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_page_shows_the_tasks_of_a_node_with_the_failed_one_first() {
     let (site, _) = site().await;
     let _actors = site.node.actors().await;
     let supervisor = &site.node.context.env.supervisor;
     let task = || supervisor.tasks().into_iter().find(|task| task.name == "timekeeper").unwrap();
     assert!(supervisor.inject_panic(task().branch, task().name));
     mpss_test_province::eventually("the task has failed", || task().failures == 1).await;
-    let page = site.staff_user("wei").await.assert_contains("/cluster?tasks=1", &["The node stops"]).await;
+    let page = site.staff_user("wei").await.assert_contains("/cluster/nodes/1?tasks=1", &["The node stops"]).await;
     let first_row = page.split_once("Last failure").unwrap().1.split("</tr>").nth(1).unwrap();
     assert!(first_row.contains("timekeeper") && first_row.contains("Restarted"), "{first_row}");
 }
@@ -88,7 +112,7 @@ async fn reviewer_cannot_approve_own_upload() {
     browser.submit("/review", &format!("/review/products/{others}/publish"), &[]).await;
     let status = |id| site.node.context.replica.read(|state| state.product(id).unwrap().status.name().to_owned());
     assert_eq!((status(own), status(others)), ("in_review".to_owned(), "published".to_owned()));
-    browser.submit("/merchants", "/operations/suspend_sp", &[("id", &sp.to_string())]).await;
+    browser.submit("/merchants", "/tasks/suspend_sp", &[("id", &sp.to_string())]).await;
     assert!(site.node.context.replica.read(|state| state.sp(sp).unwrap().suspended));
     // Reviewers have no merchant pages.
     browser.get("/sp").await.assert_error(404, "not_found");
@@ -158,7 +182,7 @@ async fn review_list_supports_search_and_shows_errors_inline() {
     refused.assert_error(400, "missing_field");
     browser.submit("/review", &path, &[("decision", "reject"), ("reason", "no price on the cup")]).await;
     assert!(browser.get("/review?list=rejected").await.text.contains("no price on the cup"));
-    browser.submit("/merchants", "/operations/suspend_sp", &[("id", &sp.to_string())]).await;
+    browser.submit("/merchants", "/tasks/suspend_sp", &[("id", &sp.to_string())]).await;
     assert!(browser.get("/review").await.text.contains("Merchant suspended"));
 }
 

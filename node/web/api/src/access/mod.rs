@@ -291,7 +291,7 @@ impl AccessCheck<'_> {
         };
         let detail = || {
             format!(
-                "this requires the permission {}; `mpss permissions` lists the roles that have it",
+                "this requires the permission {}; `mpss admin permissions` lists the roles that have it",
                 operation.permissions[0].rule().name
             )
         };

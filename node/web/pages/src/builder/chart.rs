@@ -26,6 +26,10 @@ pub enum Unit {
     Fen,
     /// Plain numbers.
     Count,
+    /// Hundredths of a percent.
+    Percent,
+    /// Sizes in bytes.
+    Bytes,
 }
 
 impl Unit {
@@ -34,6 +38,8 @@ impl Unit {
         match self {
             Self::Fen => Cell::fen(value),
             Self::Count => Cell::count(value),
+            Self::Percent => Cell::count(format!("{}.{}%", value / 100, value.abs() % 100 / 10)),
+            Self::Bytes => Cell::count(mpss_client::byte_size(u64::try_from(value).unwrap_or_default())),
         }
     }
 }
@@ -93,8 +99,12 @@ struct Axis {
 impl Axis {
     fn spanning(unit: Unit, values: impl Iterator<Item = i128>) -> Self {
         let (low, high) = values.fold((0, 0), |(low, high), value| (value.min(low), value.max(high)));
-        let powers = if unit == Unit::Fen { 2.. } else { 0.. };
-        let mut round = powers.flat_map(|power| [1, 2, 5].map(|first| first * 10_i128.pow(power)));
+        let powers = if matches!(unit, Unit::Fen | Unit::Percent) { 2.. } else { 0.. };
+        let mut round = powers.flat_map(|power| match unit {
+            // Powers of two, from 1 MiB.
+            Unit::Bytes => [20, 21, 22].map(|first| 1_i128 << (first + 3 * power)),
+            _ => [1, 2, 5].map(|first| first * 10_i128.pow(power)),
+        });
         let step = round.find(|step| step * STEPS >= high - low).expect("the sequence of steps is unbounded");
         let (low, high) = (low.div_euclid(step) * step, -(-high).div_euclid(step) * step);
         Self { low, high: high.max(low + step), step }
@@ -111,6 +121,8 @@ impl Axis {
             (Unit::Fen, Lang::English) => [(100_000_000, "million yuan"), (100_000, "thousand yuan"), (100, "yuan")],
             (Unit::Count, Lang::Chinese) => [(100_000_000, "亿"), (10_000, "万"), (1, "")],
             (Unit::Count, Lang::English) => [(1_000_000, "million"), (1_000, "thousand"), (1, "")],
+            (Unit::Percent, _) => [(100, "%"); 3],
+            (Unit::Bytes, _) => [(1 << 40, "TiB"), (1 << 30, "GiB"), (1 << 20, "MiB")],
         };
         [large, medium].into_iter().find(|(size, _)| self.step >= *size).unwrap_or(base)
     }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use mpss_cli::notation::{milliseconds, seconds};
 
 /// Arguments of `mpss bench`.
 #[derive(Debug, Args)]
@@ -16,7 +17,7 @@ Examples:
   mpss bench --scrub-orders 1000000               also the cost of the scrub and of reindexing
   mpss bench --count                              instructions and bytes of a purchase
   mpss bench --count --only roaming,handshake     instructions of roaming and of a TLS handshake
-  mpss bench --json bench.json                    machine-readable figures")]
+  mpss bench --json-report bench.json             machine-readable figures")]
 pub(crate) struct BenchArguments {
     /// Run only these measurements, separated by commas; without --count the mix is always measured
     #[arg(long, value_name = "NAME", value_enum, value_delimiter = ',')]
@@ -26,24 +27,24 @@ pub(crate) struct BenchArguments {
     #[arg(long, value_name = "N", default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(100..=20_000_000))]
     pub accounts: u32,
 
-    /// Length of each measurement, in seconds
-    #[arg(long, value_name = "S", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    /// Length of each measurement
+    #[arg(long = "duration", value_name = "DURATION", default_value = "30s", value_parser = seconds(1..=3_600))]
     pub seconds: u64,
 
-    /// Length of the measurement `open-loop`, in seconds
-    #[arg(long, value_name = "S", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    /// Length of the measurement `open-loop`
+    #[arg(long = "open-loop-duration", value_name = "DURATION", default_value = "60s", value_parser = seconds(1..=3_600))]
     pub open_loop_seconds: u64,
 
-    /// Time that the simulated ISMP, bank and UPP take for a response, in ms
-    #[arg(long, value_name = "MS", default_value_t = 100, value_parser = clap::value_parser!(u64).range(0..=2_000))]
+    /// Time that the simulated ISMP, bank and UPP take for a response
+    #[arg(long = "rail-delay", value_name = "DURATION", default_value = "100ms", value_parser = milliseconds(0..=2_000))]
     pub rail_delay_ms: u64,
 
-    /// Time that the simulated SMSC takes for a response or a receipt, in ms
-    #[arg(long, value_name = "MS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(0..=5_000))]
+    /// Time that the simulated SMSC takes for a response or a receipt
+    #[arg(long = "smsc-delay", value_name = "DURATION", default_value = "20ms", value_parser = milliseconds(0..=5_000))]
     pub smsc_delay_ms: u64,
 
-    /// Warm-up before each measurement, in seconds
-    #[arg(long, value_name = "S", default_value_t = 2, value_parser = clap::value_parser!(u64).range(0..=600))]
+    /// Warm-up before each measurement
+    #[arg(long = "warm-up", value_name = "DURATION", default_value = "2s", value_parser = seconds(0..=600))]
     pub warm_up_seconds: u64,
 
     /// HTTP connections; each has one request in flight
@@ -113,11 +114,11 @@ pub(crate) struct BenchArguments {
     pub data_dir: Option<PathBuf>,
 
     /// Write the figures as JSON
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "json-report", value_name = "FILE")]
     pub json: Option<PathBuf>,
 
     /// Write the report with its plots to this HTML file
-    #[arg(long, value_name = "FILE", default_value = "mpss-bench.html")]
+    #[arg(long = "report", value_name = "FILE", default_value = "mpss-bench.html")]
     pub html: PathBuf,
 }
 

@@ -1,11 +1,11 @@
-//! Checks the `mpss` commands in the documents against the definition of the command line.
+//! Checks the `mpss` commands in documents, messages and deployment files against the definition of the command line.
 
 use std::path::{Path, PathBuf};
 
 use clap::Parser;
 use clap::error::ErrorKind;
 
-use super::Arguments;
+use super::{Arguments, command};
 
 /// Stands for omitted text in a document, and here for the result of a command substitution.
 const OMITTED: char = '…';
@@ -123,6 +123,111 @@ fn documented_commands_are_accepted() {
     }
     assert!(rejected.is_empty(), "{}", rejected.join("\n"));
     assert!(checked >= 50, "only {checked} commands were found");
+}
+
+/// Returns the text files in `dir` and below, without build output and hidden directories other than those of CI.
+fn text_files(dir: &Path, found: &mut Vec<(PathBuf, String)>) {
+    for path in entries(dir) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let is_hidden = name.starts_with('.') && ![".ci", ".github"].contains(&&*name);
+        if is_hidden || ["target", "book", "__pycache__", "node_modules"].contains(&&*name) || path.is_symlink() {
+            continue;
+        }
+        if path.is_dir() {
+            text_files(&path, found);
+        } else if let Ok(text) = std::fs::read_to_string(&path) {
+            found.push((path, text));
+        }
+    }
+}
+
+/// Returns the words of each command that `text` quotes, or that a script or a container runs.
+fn quoted_commands(text: &str) -> Vec<Vec<String>> {
+    const STARTS: [&str; 11] = [
+        "`mpss ",
+        "\"mpss ",
+        ">mpss ",
+        "$(mpss ",
+        "  mpss ",
+        ": mpss ",
+        "sudo mpss ",
+        "-u mpss mpss ",
+        "bin/mpss ",
+        "bin/mpss\" ",
+        "MPSS_BIN\" ",
+    ];
+    let joined = text.replace("\\\n", "").replace("\", \"", " ").replace("bin/mpss, ", "bin/mpss ");
+    let mut found = Vec::new();
+    for start in STARTS {
+        for (at, _) in joined.match_indices(start) {
+            let rest = &joined[at + start.len()..];
+            // A quotation may continue in the next line of a comment.
+            let ends: &[char] =
+                if start == "`mpss " { &['`'] } else { &['`', '"', '<', '\n', ';', '|', ')', ']', '#'] };
+            let line = rest.split(ends).next().unwrap_or_default();
+            let line = if start == "  mpss " { line.split("  ").next().unwrap_or_default() } else { line };
+            let words = line.split_whitespace().filter(|word| !word.starts_with("//"));
+            found.push(words.map(|word| word.trim_end_matches([',', '.', ':']).to_owned()).collect());
+        }
+    }
+    found
+}
+
+/// Returns the first of `words` that should be a subcommand or an option below `root`, but is none.
+fn unknown_word<'a>(root: &clap::Command, words: &'a [String]) -> Option<&'a str> {
+    let is_name = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+    let mut command = root;
+    let mut words =
+        words.iter().map(String::as_str).take_while(|word| !["|", "&&", ">", "--"].contains(word)).peekable();
+    while let Some(word) = words.next_if(|word| command.has_subcommands() && is_name(word) && !word.starts_with('-')) {
+        match command.find_subcommand(word) {
+            Some(subcommand) => command = subcommand,
+            None => return command.is_subcommand_required_set().then_some(word),
+        }
+    }
+    if command.is_subcommand_required_set() {
+        return None;
+    }
+    let mut options = words.filter_map(|word| word.strip_prefix("--")?.split('=').next()).filter(|name| is_name(name));
+    options.find(|name| command.get_arguments().all(|argument| argument.get_long() != Some(name)))
+}
+
+#[test]
+fn commands_quoted_anywhere_in_the_repository_exist() {
+    let mut root = command();
+    root.build();
+    let mut files = Vec::new();
+    text_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."), &mut files);
+    // These have former names, and deliberate mistakes.
+    let exempt = ["CHANGELOG.md", "arguments/documents.rs", "arguments/tests.rs"];
+    files.retain(|(path, _)| !exempt.iter().any(|name| path.ends_with(name)));
+    let mut checked = 0;
+    let mut unknown = Vec::new();
+    for (path, text) in &files {
+        // Tests say "mpss starts" when they run the binary.
+        for words in quoted_commands(text).into_iter().filter(|words| *words != ["starts"]) {
+            checked += 1;
+            let word = unknown_word(&root, &words);
+            unknown.extend(word.map(|word| format!("{}: {word} in mpss {:.80}", path.display(), words.join(" "))));
+        }
+    }
+    assert!(unknown.is_empty(), "{}", unknown.join("\n"));
+    assert!(checked >= 1_000, "only {checked} commands were found");
+}
+
+#[test]
+fn former_name_is_found_in_each_kind_of_quotation() {
+    let mut root = command();
+    root.build();
+    for (text, word) in [
+        ("run `mpss \\\n    drain 2`", "drain"),
+        ("/// See `mpss node\n/// group`.", "group"),
+        ("<code>mpss status --timeout-ms 5</code>", "timeout-ms"),
+        (r#"CMD ["/usr/bin/mpss", "health"]"#, "health"),
+        ("command: [/usr/bin/mpss, node, scrub]", "scrub"),
+    ] {
+        assert_eq!(unknown_word(&root, &quoted_commands(text)[0]), Some(word), "{text}");
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, CommandFactory, Parser, ValueEnum};
 use mpss_cli as server;
+use mpss_cli::notation::{msisdn, seconds};
 use mpss_cli::{EXIT_CODES, ServeArguments};
 use mpss_domain::LogTime;
 
@@ -14,7 +15,7 @@ mod trial;
 pub(crate) use bench::{BenchArguments, BenchMeasurement, BenchTarget};
 pub(crate) use trial::{TrialArguments, TrialStep};
 
-/// Mobile payment service system: a node, a demo cluster, a benchmark, and simulators of external systems.
+/// Mobile payment service system: the server, its operator commands and the development tools.
 #[derive(Debug, Parser)]
 #[command(name = "mpss", version = mpss_server::build::version(), propagate_version = true)]
 #[command(max_term_width = 100, after_help = EXIT_CODES, mut_subcommands(server::with_local_paths))]
@@ -24,22 +25,9 @@ pub(super) struct Arguments {
     pub subcommand: Subcommand,
 }
 
-/// Returns the definition of the command line, with the tools listed next to the related server subcommands.
+/// Returns the definition of the command line.
 pub(super) fn command() -> clap::Command {
-    let server = server::Arguments::command();
-    let mut order = vec!["demo"];
-    for name in server.get_subcommands().map(clap::Command::get_name) {
-        order.push(name);
-        match name {
-            "serve" => order.push("bench"),
-            "status" => order.extend(["sandbox", "sp-conformance"]),
-            _ => {}
-        }
-    }
-    Arguments::command().mut_subcommands(|subcommand| {
-        let position = order.iter().position(|name| *name == subcommand.get_name());
-        subcommand.display_order(position.unwrap_or(order.len()))
-    })
+    server::with_groups(Arguments::command())
 }
 
 /// The development tools, and the subcommands that every build has.
@@ -60,24 +48,14 @@ pub(super) enum Subcommand {
     /// the ledgers and that every acknowledged purchase exists, and writes an HTML report. All processes share this
     /// machine's cores, so the figure for sizing is the busiest node's CPU time per purchase, not the rate.
     Bench(BenchArguments),
-    /// Start a sandbox province for SP integration tests, with fault injection
+    /// Start a sandbox province with fault injection, and test an SP's conformance in it
     ///
     /// Three replicas in this process, an SP with a key and two products, and simulated subscribers. The SP's requests and
     /// webhooks go through a proxy that can drop, delay, refuse, repeat and forge them, and records the traffic. No
     /// data is kept.
     Sandbox(SandboxArguments),
-    /// Run the conformance suite against an SP
-    ///
-    /// Needs a running sandbox. Places and reverses orders, drops responses, forges signatures and kills a node; the
-    /// result comes from the recorded traffic and the final orders. Requests that the SP must start itself are posted
-    /// to --driver as {"task": "charge", "msisdn", "product_id", "quantity"}, {"task": "refund", "order_id", "amount"},
-    /// {"task": "reversal", "order_id"} or {"task": "read_events"}; without it, they are printed as instructions. Exits
-    /// 1 when a mandatory case did not pass.
-    SpConformance(ConformanceArguments),
-    /// Simulate an external system (SP, SMSC, bank …)
+    /// Simulate an external system (SP, SMSC, bank …), or the trial nation of Compose
     Simulate(SimulateArguments),
-    /// Set up and use the nation of deploy/compose/compose.yaml, from within its containers
-    Trial(TrialArguments),
     /// Run a node with the unauthenticated benchmark endpoint on a loopback port; started by `mpss bench`
     #[command(hide = true)]
     BenchNode(ServeArguments),
@@ -173,7 +151,12 @@ Change the webhook URL:
 Show the test data, and the recorded traffic:
   curl localhost:8090/sandbox
   curl localhost:8090/sandbox/traffic?after=0")]
+#[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct SandboxArguments {
+    /// The test to run against a running sandbox
+    #[command(subcommand)]
+    pub test: Option<SandboxTest>,
+
     /// Listen address for the SP; port 0 takes a free one
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:0")]
     pub listen: SocketAddr,
@@ -200,36 +183,49 @@ pub(crate) struct SandboxArguments {
     pub log: String,
 }
 
-/// Arguments of `mpss sp-conformance`.
+/// Subcommands of `mpss sandbox`.
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum SandboxTest {
+    /// Run the conformance suite against an SP
+    ///
+    /// Needs a running sandbox. Places and reverses orders, drops responses, forges signatures and kills a node; the
+    /// result comes from the recorded traffic and the final orders. Requests that the SP must start itself are posted
+    /// to --driver as {"task": "charge", "msisdn", "product_id", "quantity"}, {"task": "refund", "order_id", "amount"},
+    /// {"task": "reversal", "order_id"} or {"task": "read_events"}; without it, they are printed as instructions. Exits
+    /// 1 when a mandatory case did not pass.
+    Conformance(ConformanceArguments),
+}
+
+/// Arguments of `mpss sandbox conformance`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  mpss sp-conformance --sandbox http://127.0.0.1:8090 --driver http://127.0.0.1:9000/driver
-  mpss sp-conformance --sandbox http://127.0.0.1:8090 --html report.html --json report.json
-  mpss sp-conformance --sandbox http://127.0.0.1:8090 --only forged-body,forged-old")]
+  mpss sandbox conformance http://127.0.0.1:8090 --driver http://127.0.0.1:9000/driver
+  mpss sandbox conformance http://127.0.0.1:8090 --report report.html --json-report report.json
+  mpss sandbox conformance http://127.0.0.1:8090 --only forged-body,forged-old")]
 pub(crate) struct ConformanceArguments {
     /// A running sandbox, http://host:port, to which the SP is connected
-    #[arg(long, value_name = "URL")]
+    #[arg(value_name = "URL")]
     pub sandbox: String,
 
     /// URL of the SP's test driver; tasks are posted as JSON, and any 2xx accepts one
     #[arg(long, value_name = "URL")]
     pub driver: Option<String>,
 
-    /// Timeout of each step, in seconds
-    #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=3_600))]
+    /// Timeout of each step
+    #[arg(long = "timeout", value_name = "DURATION", default_value = "1m", value_parser = seconds(1..=3_600))]
     pub timeout_s: u64,
 
     /// Run only these cases, by name
-    #[arg(long, value_name = "CASE", value_delimiter = ',')]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub only: Vec<String>,
 
     /// Write the report as JSON
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "json-report", value_name = "FILE")]
     pub json: Option<PathBuf>,
 
     /// Write the report as HTML
-    #[arg(long, value_name = "FILE")]
+    #[arg(long = "report", value_name = "FILE")]
     pub html: Option<PathBuf>,
 }
 
@@ -269,7 +265,7 @@ Set its behaviour while it runs:
 Show what it received:
   curl localhost:9101/simulator/sms
   curl localhost:9101/simulator/sms/18912345678
-With --node and --config, send an SMS command as a subscriber, here twice as if our response was lost:
+With --node-url and --config, send an SMS command as a subscriber, here twice as if our response was lost:
   curl -X POST localhost:9101/simulator/sms/18912345678/inbound -H 'content-type: application/json' \
     -d '{\"text\":\"YE\",\"times\":2}'")]
     Sms(SmsArguments),
@@ -311,7 +307,7 @@ A corporate account has the balance and faults of a card with its number. List o
 Replace a card, with its balance and holds:
   curl -X POST localhost:9103/simulator/bank/cards/6200000000000000001/replacement \\
        -H 'content-type: application/json' -d '{\"card_token\": \"6200000000000000002\"}'
-Set its decision on card binding requests, with --node; notified at POST /bank/v1/webhooks:
+Set its decision on card binding requests, with --node-url; notified at POST /bank/v1/webhooks:
   curl -X PUT localhost:9103/simulator/bank/binding-requests -H 'content-type: application/json' \\
        -d '{\"decision\": \"refuses\", \"reason\": \"not_the_holder\", \"after_ms\": 500}'
   decisions: binds (with mode: real_time, pre_freeze), refuses (with reason), silent; unavailable: true
@@ -381,7 +377,7 @@ Set a virtual account that it holds, in fen, and its behaviour for all accounts 
     #[command(after_help = "\
 Without KEYS it reads one entry per line from standard input; an empty line is silence.
 Hear the balance in English:
-  mpss simulate voice --node http://127.0.0.1:8441 --config node.toml --from 18912345678 2 1 739164")]
+  mpss simulate voice --node-url http://127.0.0.1:8441 --config node.toml --msisdn 18912345678 2 1 739164")]
     Voice(VoiceArguments),
     /// The ISAG (access gateway of SPs), which relays Parlay X: POST /isag/services/{interface}
     #[command(after_help = "\
@@ -400,13 +396,15 @@ Set its behaviour while it runs; rates are per million:
        -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\"]}'
   rates: lost, response_lost, late (with late_ms), refused; dead: true")]
     Isag(IsmpArguments),
+    /// Set up and use the nation of deploy/compose/compose.yaml, from within its containers
+    Trial(TrialArguments),
 }
 
 /// The certificates that a simulator trusts when it calls nodes.
 #[derive(Debug, Args)]
 pub(crate) struct TrustArguments {
-    /// Certificates to trust for an https --node [default: the province's chain in tls.dir of --config]
-    #[arg(long, value_name = "FILE", requires = "node")]
+    /// Certificates to trust for an https --node-url [default: the province's chain in tls.dir of --config]
+    #[arg(long, value_name = "FILE", env = "MPSS_CA", hide_env_values = true)]
     pub ca: Option<PathBuf>,
 }
 
@@ -414,19 +412,19 @@ pub(crate) struct TrustArguments {
 #[derive(Debug, Args)]
 pub(crate) struct VoiceArguments {
     /// Node of the caller's home province; repeat it for fallback nodes
-    #[arg(long, value_name = "URL", required = true)]
+    #[arg(long = "node-url", value_name = "URL", required = true)]
     pub node: Vec<String>,
 
     /// The node's settings; requests are signed with the key of the first of its ivr_gateways
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     #[command(flatten)]
     pub trust: TrustArguments,
 
     /// The calling number
-    #[arg(long, value_name = "NUMBER")]
-    pub from: mpss_domain::Msisdn,
+    #[arg(long, value_parser = msisdn)]
+    pub msisdn: mpss_domain::Msisdn,
 
     /// The keys to press, one argument for each entry
     #[arg(value_name = "KEYS")]
@@ -453,11 +451,11 @@ pub(crate) struct SmsArguments {
     pub smgp_secret: Option<String>,
 
     /// Node that receives inbound SMS; repeat it for fallback nodes
-    #[arg(long, value_name = "URL", requires = "config")]
+    #[arg(long = "node-url", value_name = "URL", requires = "config")]
     pub node: Vec<String>,
 
     /// The node's settings; requests are signed with its outbox.sms_inbound_key
-    #[arg(long, value_name = "FILE", requires = "node")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG")]
     pub config: Option<PathBuf>,
 
     #[command(flatten)]
@@ -476,11 +474,11 @@ pub(crate) struct UppArguments {
     pub listen: SocketAddr,
 
     /// Node that receives its requests, of a province or the national platform; repeat it for fallback nodes
-    #[arg(long, value_name = "URL", required = true)]
+    #[arg(long = "node-url", value_name = "URL", required = true)]
     pub node: Vec<String>,
 
     /// The node's settings; requests are signed with its upp.inbound_key
-    #[arg(long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG", default_value = "/etc/mpss/node.toml")]
     pub config: PathBuf,
 
     #[command(flatten)]
@@ -511,14 +509,14 @@ pub(crate) struct BankArguments {
     pub name: Option<String>,
 
     /// The node's settings; [rails] has the bank's wire format, the defaults when not given
-    #[arg(long, value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE", env = "MPSS_CONFIG")]
     pub config: Option<PathBuf>,
 
     #[command(flatten)]
     pub trust: TrustArguments,
 
     /// Node that receives its decisions on card binding requests; signed with rails.bank_inbound_key
-    #[arg(long, value_name = "URL", requires = "config")]
+    #[arg(long = "node-url", value_name = "URL", requires = "config")]
     pub node: Option<String>,
 
     /// Random seed of lost, late and refused responses
@@ -562,3 +560,5 @@ pub(crate) struct ListenArguments {
 mod documents;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod tree;

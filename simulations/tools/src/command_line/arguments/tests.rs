@@ -25,27 +25,27 @@ fn every_subcommand_parses() {
         "mpss demo --flow all --report r.html --junit r.xml",
         "mpss serve --config node.toml --ready-file r",
         "mpss serve --print-defaults",
-        "mpss bench --connections 8 --seconds 1 --target even --only wallet,overload --json out.json",
-        "mpss bench --only open-loop --open-loop-seconds 60 --html out.html",
+        "mpss bench --connections 8 --duration 1s --target even --only wallet,overload --json-report out.json",
+        "mpss bench --only open-loop --open-loop-duration 1m --report out.html",
         "mpss status --url http://127.0.0.1:1 --url http://127.0.0.1:2 --json --watch",
         "mpss status --wait --nation",
-        "mpss drain 2 --json",
-        "mpss undrain",
+        "mpss node drain 2 --json",
+        "mpss node undrain",
         "mpss backup now",
-        "mpss verify",
+        "mpss data verify",
         "mpss sandbox --listen 127.0.0.1:0 --webhook-url http://127.0.0.1:1/n --seed 3 --ready-file r",
-        "mpss sp-conformance --sandbox http://127.0.0.1:1 --only a,b --json j --html h --timeout-s 5",
+        "mpss sandbox conformance http://127.0.0.1:1 --only a,b --json-report j --report h --timeout 5s",
         "mpss simulate sp --listen 127.0.0.1:0",
         "mpss simulate sms",
-        "mpss trial setup --owner=10001 --set=outbox.sms_url=http://sms:9101/messages",
-        "mpss trial buy --rate 10 --seconds 40 --json",
-        "mpss trial leader bj",
-        "mpss simulate voice --node http://127.0.0.1:1 --config node.toml --from 18912345678 2 1 739164",
+        "mpss simulate trial setup --owner=10001 --set=outbox.sms_url=http://sms:9101/messages",
+        "mpss simulate trial buy --rate 10 --duration 40s --json",
+        "mpss simulate trial leader bj",
+        "mpss simulate voice --node-url http://127.0.0.1:1 --config node.toml --msisdn 18912345678 2 1 739164",
         "mpss simulate isag",
         "mpss simulate ismp --seed 7",
         "mpss simulate recharge --seed 7 --listen 127.0.0.1:0",
         "mpss simulate identity --listen 127.0.0.1:0",
-        "mpss simulate upp --node http://127.0.0.1:1 --node http://127.0.0.1:2 --config node.toml",
+        "mpss simulate upp --node-url http://127.0.0.1:1 --node-url http://127.0.0.1:2 --config node.toml",
         "mpss simulate bank --bank-listen 127.0.0.1:0 --config node.toml",
     ] {
         assert!(parse(line).is_ok(), "{line}");
@@ -58,19 +58,19 @@ fn usage_error_exits_2_and_names_the_flag() {
         ("mpss", "Usage"),
         ("mpss serve --config", "--config"),
         ("mpss status --wait --watch", "--wait"),
-        ("mpss verify --merge", "DIR"),
+        ("mpss data verify --merge", "DIR"),
         ("mpss init gd --province 44 --backup-dir s3://b", "'--backup-dir <PATH>': must be a local path"),
-        ("mpss verify-close", "FILE"),
+        ("mpss finance verify-close", "FILE"),
         ("mpss demo --once --break glass", "--break"),
         ("mpss demo --junit r.xml", "--flow"),
         ("mpss demo --once --flow all", "--flow"),
         ("mpss bench --connections 0", "--connections"),
-        ("mpss bench --seconds ten", "--seconds"),
-        ("mpss status --url u --interval-ms 1", "--interval-ms"),
+        ("mpss bench --duration 10", "with its unit"),
+        ("mpss status --url u --interval 1ms", "--interval"),
         ("mpss simulate sp --listen nowhere", "--listen"),
-        ("mpss simulate upp --config node.toml", "--node"),
-        ("mpss sp-conformance", "--sandbox"),
-        ("mpss sp-conformance --sandbox u --timeout-s 0", "--timeout-s"),
+        ("mpss simulate upp --config node.toml", "--node-url"),
+        ("mpss sandbox conformance", "<URL>"),
+        ("mpss sandbox conformance u --timeout 0s", "--timeout"),
         ("mpss pay", "pay"),
     ] {
         let error = parse(line).expect_err(line);
@@ -106,23 +106,15 @@ fn url_in_any_path_argument_is_refused_in_both_builds() {
 }
 
 #[test]
-fn help_has_units_examples_and_exit_codes() {
+fn help_has_examples_and_exit_codes() {
     let mut command = command();
     assert!(command.render_long_help().to_string().contains("a check failed"));
-    for name in ["demo", "serve", "bench", "status", "sandbox", "sp-conformance"] {
+    for name in ["demo", "serve", "bench", "status", "sandbox"] {
         let sub = command.find_subcommand_mut(name).expect("exists");
         let help = sub.render_long_help().to_string();
         assert!(help.contains("Examples:"), "{name} shows examples");
         for argument in sub.get_arguments().filter(|a| !a.is_hide_set() && a.get_id() != "help") {
             assert!(argument.get_help().is_some(), "{name} --{} is explained", argument.get_id());
-            let id = argument.get_id().as_str();
-            let unit = match id.rsplit('_').next() {
-                Some("ms") => "ms",
-                Some("seconds") => "second",
-                _ => continue,
-            };
-            let response = argument.get_help().map(ToString::to_string).unwrap_or_default();
-            assert!(response.contains(unit), "{name} --{id} names its unit");
         }
     }
 }

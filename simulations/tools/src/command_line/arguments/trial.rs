@@ -1,15 +1,17 @@
-//! Arguments of `mpss trial`.
+//! Arguments of `mpss simulate trial`.
 
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::TypedValueParser;
+use mpss_cli::notation::seconds;
 
-/// Arguments of `mpss trial`.
+/// Arguments of `mpss simulate trial`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples, in deploy/compose:
   docker compose up                                           runs setup and seed
-  docker compose run --rm trial buy --rate 10 --seconds 60    roaming purchases, then the checks
+  docker compose run --rm trial buy --rate 10 --duration 60s    roaming purchases, then the checks
   docker compose run --rm trial leader bj")]
 pub(crate) struct TrialArguments {
     /// The step to run
@@ -25,7 +27,7 @@ pub(crate) struct TrialArguments {
     pub json: bool,
 }
 
-/// The subcommands of `mpss trial`.
+/// The subcommands of `mpss simulate trial`.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum TrialStep {
     /// Create the root CA and three groups, and install each node's files in its volume
@@ -48,8 +50,9 @@ pub(crate) enum TrialStep {
         #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=300))]
         rate: u32,
 
-        /// Duration, in seconds
-        #[arg(long, value_name = "S", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=300))]
+        /// Time for which it buys
+        #[arg(long = "duration", value_name = "DURATION", default_value = "1s")]
+        #[arg(value_parser = seconds(1..=300).try_map(u32::try_from))]
         seconds: u32,
     },
     /// Print the name of a group's leader

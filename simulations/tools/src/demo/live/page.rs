@@ -1,4 +1,4 @@
-//! The demo's start page: the map, the roles, what there is to find, and the buttons for the clock and the nodes.
+//! The demo's start page: the story, the map, the roles, what there is to find, and the buttons for the clock and the nodes.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
-use mpss_client::{Request, encoded, yuan};
+use mpss_client::{Request, yuan};
 use mpss_domain::{BusinessDay, ProvinceId};
 use mpss_harness::launcher::Node;
 use mpss_pages::lang::Lang;
@@ -18,6 +18,7 @@ use mpss_portal::embed::{amount, province_map};
 use super::compliance::ID_NUMBER;
 use super::finance::LATE_CHANNEL;
 use super::nation::{HISTORY_DAYS, HOUR_MS, Nation, Phase, Sale, View};
+use super::story::{self, KILL_LEADER, SEE_DEBIT, Step};
 use super::subscribers::LOCAL;
 use super::watch::RECHARGE_FEN;
 use super::web::{self, RoleLink};
@@ -34,6 +35,8 @@ pub(super) fn router(nation: Arc<Nation>, other_pages: Router) -> Router {
     let router = Router::new()
         .route("/", get(show))
         .route(WITHHELD_FILE, get(withheld_file))
+        .route(SEE_DEBIT, get(see_debit))
+        .route(KILL_LEADER, post(kill_leader))
         .route("/next-day", post(next_day))
         .route("/nodes/{name}/{action}", post(stop_or_start));
     web::finish(router.with_state(nation).merge(other_pages))
@@ -50,6 +53,9 @@ struct StartPage {
     progress: Option<Progress>,
     /// Failed background work and ledger violations.
     failures: Vec<String>,
+    steps: [Step; 4],
+    /// The number of steps before the first that is not done.
+    current_step: usize,
     /// Id, name and value.
     figures: Vec<(&'static str, &'static str, String)>,
     map: String,
@@ -96,7 +102,8 @@ struct NodeRow {
 
 impl StartPage {
     fn new(nation: &Nation, lang: Lang) -> Self {
-        let (view, roles) = (nation.view.lock(), web::role_links(&nation.role_urls, lang));
+        let steps = story::steps(nation, lang);
+        let view = nation.view.lock();
         let now = nation.cluster.now().plus_ms(8 * HOUR_MS).to_string().replace('T', " ");
         let crossing: Vec<_> = view.flows.iter().copied().filter(|flow| flow.0 != flow.1).collect();
         let group =
@@ -106,14 +113,16 @@ impl StartPage {
             now: now[.."2026-11-23 09:00".len()].to_owned(),
             progress: progress(view.phase, lang),
             failures: view.failure.iter().chain(&view.violations).cloned().collect(),
+            current_step: steps.iter().take_while(|step| step.is_done).count(),
+            steps,
             figures: figures(&view, lang),
             map: province_map(lang, &provinces(), &crossing),
             sales: view.sales.iter().map(|sale| sale_row(sale, lang)).collect(),
-            leads: leads(nation, &view, &roles, lang),
+            leads: leads(nation, &view, lang),
             missing_file: view.missing_file.map(|_| WITHHELD_FILE.to_owned()),
             test_data: test_data(nation, &view, lang).into_iter().chain(voice_command(nation, lang)).collect(),
             groups: provinces().into_iter().map(group).collect(),
-            roles,
+            roles: web::role_links(&nation.role_urls, lang),
         }
     }
 }
@@ -168,14 +177,11 @@ fn sale_row(sale: &Sale, lang: Lang) -> SaleRow {
     }
 }
 
-fn leads(nation: &Nation, view: &View, roles: &[RoleLink], lang: Lang) -> Vec<Lead> {
-    let lead = |key: &str, path: &str, title: [&'static str; 2], text: [&'static str; 2]| {
-        let url = roles.iter().find(|role| role.key == key).map_or("", |role| role.url.as_str());
-        Lead {
-            url: format!("{url}?next={}", encoded(path)),
-            title: lang.t(title[0], title[1]),
-            text: lang.t(text[0], text[1]),
-        }
+fn leads(nation: &Nation, view: &View, lang: Lang) -> Vec<Lead> {
+    let lead = |key: &str, path: &str, title: [&'static str; 2], text: [&'static str; 2]| Lead {
+        url: web::role_url(nation, key, path),
+        title: lang.t(title[0], title[1]),
+        text: lang.t(text[0], text[1]),
     };
     let yesterday = BusinessDay(nation.cluster.now().business_day().0 - 1);
     let mut leads = vec![
@@ -325,7 +331,7 @@ fn voice_command(nation: &Nation, lang: Lang) -> Option<(&'static str, String, S
     let program = program.display();
     let config = config.display();
     let from = &caller.msisdn;
-    let command = format!("'{program}' simulate voice --node https://{} --config '{config}' --from {from}", node.sp);
+    let command = format!("'{program}' simulate voice --node-url https://{} --config '{config}' --msisdn {from}", node.sp);
     let name =
         lang.t("拨打语音菜单（在终端运行，每行输入一次按键）", "Voice call (run it in a terminal; one entry per line)");
     Some(("voice", name.to_owned(), command))
@@ -367,6 +373,18 @@ async fn withheld_file(State(nation): State<Arc<Nation>>) -> Response {
             let disposition = format!("attachment; filename=\"{LATE_CHANNEL}-{day}.csv\"");
             ([(CONTENT_TYPE, "text/csv".to_owned()), (CONTENT_DISPOSITION, disposition)], response.file).into_response()
         }
+        Err(failure) => (StatusCode::BAD_GATEWAY, failure.message).into_response(),
+    }
+}
+
+async fn see_debit(State(nation): State<Arc<Nation>>) -> Redirect {
+    nation.view.lock().story.has_seen_debit = true;
+    Redirect::to(&web::role_url(&nation, "traveller", "/"))
+}
+
+async fn kill_leader(State(nation): State<Arc<Nation>>) -> Response {
+    match Box::pin(story::kill_leader(&nation)).await {
+        Ok(()) => Redirect::to("/").into_response(),
         Err(failure) => (StatusCode::BAD_GATEWAY, failure.message).into_response(),
     }
 }

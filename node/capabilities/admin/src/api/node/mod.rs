@@ -11,6 +11,7 @@ pub(crate) mod health;
 pub(crate) mod provinces;
 pub(crate) mod recovery;
 pub(crate) mod replicas;
+pub(crate) mod resources;
 pub(crate) mod service_levels;
 pub(crate) mod status_page;
 pub(crate) mod storage;

@@ -32,7 +32,7 @@ fn reason_of(call: &ApiRequest) -> Result<String, Problem> {
 
 /// Release the quarantine (解除隔离).
 ///
-/// The commands that `mpss quarantine` has made the province refuse are accepted again, and parked timers fire. First
+/// The commands that `mpss data quarantine` has made the province refuse are accepted again, and parked timers fire. First
 /// install a release that fixes the bug on all nodes: otherwise the province stops again.
 #[utoipa::path(
     post, path = "/v1/quarantine/release", tag = "operation", operation_id = "release_quarantine",

@@ -7,11 +7,17 @@ use mpss_http::{ErrorCode, Problem};
 
 fn unknown_node() -> Problem {
     Problem::field(ErrorCode::InvalidChoice, "node", "expected a replica that GET /v1/cluster lists")
+        .in_chinese("请选择集群中现有的节点")
 }
 
 /// Parses a query whose only parameter is the optional `node`.
 pub(crate) fn queried_node(call: &ApiRequest) -> Result<Option<u64>, Problem> {
-    call.query(&["node"])?.get("node").map(str::parse::<u64>).transpose().map_err(|_| unknown_node())
+    node_in(call.query(&["node"])?.get("node"))
+}
+
+/// Parses the optional parameter `node`.
+pub(crate) fn node_in(parameter: Option<&str>) -> Result<Option<u64>, Problem> {
+    parameter.map(str::parse::<u64>).transpose().map_err(|_| unknown_node())
 }
 
 /// Forwards a request to another member of the group.

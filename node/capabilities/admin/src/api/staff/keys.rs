@@ -1,4 +1,4 @@
-//! Keys and certificates of the receiving node, for `mpss keys`, `mpss ca` and `mpss join`.
+//! Keys and certificates of the receiving node, for `mpss secrets` and `mpss ca`.
 
 use axum::extract::State;
 use mpss_api::access::{Route, route};

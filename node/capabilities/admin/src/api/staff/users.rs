@@ -160,7 +160,7 @@ async fn suspend(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
 
 /// Recover a staff user's access from a node.
 ///
-/// Used by `mpss user recover`. The caller authenticates with a node certificate instead of a token.
+/// Used by `mpss admin user recover`. The caller authenticates with a node certificate instead of a token.
 #[utoipa::path(
     post, path = "/v1/users/{id}/recovery", tag = "staff", operation_id = "recover_user",
     params(("id" = String, Path, description = "The user name", example = "mei")),

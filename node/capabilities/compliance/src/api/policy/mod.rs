@@ -42,7 +42,8 @@ pub(crate) fn routes() -> Vec<Route> {
 pub fn read_or_problem(text: &str, active: &Policies) -> Result<PolicyFile, Problem> {
     file::read(text, active).map_err(|problems| {
         let lines: Vec<String> = problems.iter().map(ToString::to_string).collect();
-        Problem::field(ErrorCode::InvalidPolicy, "file", lines.join("\n"))
+        let chinese: Vec<_> = problems.iter().map(|problem| problem.message_zh.as_str()).collect();
+        Problem::field(ErrorCode::InvalidPolicy, "file", lines.join("\n")).in_chinese(chinese.join("；"))
     })
 }
 
@@ -81,9 +82,9 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let rows = state.policy_rows();
     let keys = readable_keys(&call, &state.policies());
     let file = format!(
-        "# The policy of province {}. Edit it, and run `mpss policy diff` and `mpss policy apply`. Omitted keys keep their\n\
+        "# The policy of province {}. Edit it, and run `mpss admin policy diff` and `mpss admin policy apply`. Omitted keys keep their\n\
          # values. A line such as `active_from = 2027-01-01T00:00:00+08:00` before the first table schedules the change.\n\n\
-         # The file is refused once another version is active. Remove this key to apply the file regardless.\n\
+         # The file is refused if it would undo a later change. Remove this key to apply the file regardless.\n\
          version = {version}\n{}",
         api.here(),
         file::write(&keys),
@@ -124,12 +125,16 @@ async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let state = current(&api).await?;
     let (version, active) = (state.policy_version(), state.policies());
     let result = match file::read(&body.file, &active) {
-        Ok(file) => PolicyFileCheck {
-            version,
-            outdated: file.version.is_some_and(|edited| edited != version),
-            errors: Vec::new(),
-            changes: changes(&readable_keys(&call, &active), &file.settings),
-        },
+        Ok(mut file) => {
+            let differences = active.differences(&file.policies);
+            file.settings.retain(|new| differences.iter().any(|change| change.key == new.key));
+            PolicyFileCheck {
+                version,
+                outdated: file.version.is_some_and(|edited| state.policy_rows().is_outdated(edited, &file.settings)),
+                errors: Vec::new(),
+                changes: changes(&readable_keys(&call, &active), &file.settings),
+            }
+        }
         Err(errors) => PolicyFileCheck { version, outdated: false, errors, changes: Vec::new() },
     };
     Ok(response::found(&result))
@@ -188,7 +193,7 @@ fn command_of(
         // A value that is active now is still a change if it follows a scheduled one.
         let earlier = state.policy_rows().scheduled.iter().filter(|row| Some(row.active_from) <= active_from);
         let pending: Vec<&String> = earlier.flat_map(|row| &row.settings).map(|setting| &setting.key).collect();
-        settings.retain(|new| pending.contains(&&new.key) || differences.iter().any(|(key, _)| *key == new.key));
+        settings.retain(|new| pending.contains(&&new.key) || differences.iter().any(|change| change.key == new.key));
     }
     Ok(ApplyPolicy { settings, based_on: file.version, active_from, publish })
 }

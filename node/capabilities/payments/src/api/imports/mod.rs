@@ -1,4 +1,4 @@
-//! Imports from another system (`docs/decisions/1300-migration.md`). `mpss import` sends every page twice: to be checked,
+//! Imports from another system (`docs/decisions/1300-migration.md`). `mpss data import` sends every page twice: to be checked,
 //! and after the approval to be applied. No page is stored.
 
 mod cells;

@@ -138,7 +138,7 @@ impl Contents {
         let mut skipped = ImportTotals::default();
         for (reason, line) in found.ports.iter().zip(&self.port_lines) {
             if *reason == Some(SkipReason::SubscriberExists) {
-                let detail = "the port would close a subscriber's accounts; use `mpss numbers port` for it";
+                let detail = "the port would close a subscriber's accounts; use `mpss admin numbers port` for it";
                 self.errors
                     .push(FileError::new(FileKind::Ported, *line, "subscriber_exists", detail).in_column("msisdn"));
             } else {
