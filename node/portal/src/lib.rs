@@ -11,7 +11,7 @@
 //!
 //! The request extractor, the layout and the page builder are in `mpss-pages`.
 
-use mpss_pages::capability::{Capability, FormLabels};
+use mpss_pages::capability::Capability;
 use mpss_pages::page::Page;
 
 mod change_cells;
@@ -19,11 +19,11 @@ mod console;
 pub mod embed;
 mod merchant;
 mod navigation;
-mod operations;
 mod operator;
 mod reviewer;
 mod routers;
 mod subscriber;
+mod tasks;
 
 pub use routers::{pages, router, staff_sections, with_staff_pages};
 
@@ -32,7 +32,7 @@ pub const PORTAL: Capability = Capability {
     routes: Vec::new,
     pages: console_pages,
     navigation: navigation::LINKS,
-    labels: FormLabels { titles: &[], buttons: &[], fields: &[] },
+    tasks: tasks::tasks,
     jobs: &[],
 };
 
@@ -41,7 +41,7 @@ fn console_pages() -> Vec<Page> {
         operator::pages(),
         console::pages(),
         console::subscriber::pages(),
-        operations::pages(),
+        mpss_pages::task::pages(),
         reviewer::pages(),
         merchant::pages(),
     ];

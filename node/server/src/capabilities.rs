@@ -9,7 +9,6 @@ use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::serving::Serving;
 use mpss_pages::capability::Capability;
-use mpss_pages::catalogue::Catalogue;
 use mpss_pages::portal::SiteMap;
 use mpss_pages::task::Tasks;
 use serde_json::Value;
@@ -41,10 +40,9 @@ pub static ROUTES: LazyLock<RouteTable> = LazyLock::new(|| {
 static DOCUMENT: LazyLock<Value> =
     LazyLock::new(|| serde_json::to_value(&ROUTES.document).expect("the document is JSON"));
 
-/// All pages and generated forms.
+/// All pages and tasks.
 pub static SITE_MAP: SiteMap = SiteMap {
     capabilities: CAPABILITIES,
-    catalogue: LazyLock::new(|| Catalogue::new(&DOCUMENT, CAPABILITIES)),
     tasks: LazyLock::new(|| Tasks::new(&DOCUMENT, CAPABILITIES)),
 };
 

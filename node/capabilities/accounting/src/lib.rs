@@ -6,15 +6,15 @@
 use mpss_pages::capability::Capability;
 
 mod api;
-mod form_labels;
 mod navigation;
 pub mod pages;
+mod tasks;
 
 /// The endpoints and pages of accounting.
 pub const ACCOUNTING: Capability = Capability {
     routes: api::routes,
     pages: pages::pages,
     navigation: navigation::LINKS,
-    labels: form_labels::LABELS,
+    tasks: tasks::tasks,
     jobs: &[],
 };

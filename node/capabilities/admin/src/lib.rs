@@ -5,8 +5,13 @@
 use mpss_pages::capability::Capability;
 
 mod api;
-mod form_labels;
+mod tasks;
 
 /// The endpoints of administration.
-pub const ADMIN: Capability =
-    Capability { routes: api::routes, pages: Vec::new, navigation: &[], labels: form_labels::LABELS, jobs: &[] };
+pub const ADMIN: Capability = Capability {
+    routes: api::routes,
+    pages: Vec::new,
+    navigation: &[],
+    tasks: tasks::tasks,
+    jobs: &[],
+};

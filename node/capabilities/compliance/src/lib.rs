@@ -5,16 +5,17 @@
 use mpss_pages::capability::Capability;
 
 pub mod api;
-mod form_labels;
 mod jobs;
 mod navigation;
 pub mod pages;
+mod policy_keys;
+mod tasks;
 
 /// The endpoints, pages and jobs of compliance.
 pub const COMPLIANCE: Capability = Capability {
     routes: api::routes,
     pages: pages::pages,
     navigation: navigation::LINKS,
-    labels: form_labels::LABELS,
+    tasks: tasks::tasks,
     jobs: jobs::JOBS,
 };

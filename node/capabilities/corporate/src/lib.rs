@@ -5,16 +5,16 @@
 use mpss_pages::capability::Capability;
 
 mod api;
-mod form_labels;
 mod jobs;
 mod navigation;
 pub mod pages;
+mod tasks;
 
 /// The endpoints, pages and jobs of corporate pay.
 pub const CORPORATE: Capability = Capability {
     routes: api::routes,
     pages: pages::pages,
     navigation: navigation::LINKS,
-    labels: form_labels::LABELS,
+    tasks: tasks::tasks,
     jobs: jobs::JOBS,
 };

@@ -6,14 +6,14 @@
 use mpss_pages::capability::Capability;
 
 mod api;
-mod form_labels;
 mod ports;
+mod tasks;
 
 /// The endpoints of payments.
 pub const PAYMENTS: Capability = Capability {
     routes: api::routes,
     pages: Vec::new,
     navigation: &[],
-    labels: form_labels::LABELS,
+    tasks: tasks::tasks,
     jobs: &[("port files", ports::start)],
 };

@@ -5,15 +5,15 @@
 use mpss_pages::capability::Capability;
 
 mod api;
-mod form_labels;
 mod navigation;
 pub mod pages;
+mod tasks;
 
 /// The endpoints and pages of customer service.
 pub const SUPPORT: Capability = Capability {
     routes: api::routes,
     pages: pages::pages,
     navigation: navigation::LINKS,
-    labels: form_labels::LABELS,
+    tasks: tasks::tasks,
     jobs: &[],
 };

@@ -57,7 +57,10 @@ fn json_line(object: &impl Serialize) -> Bytes {
 /// Those of [`csv_file::decode`]; a problem if the file has no header, or more than `lines_max` other lines.
 pub fn read_file(call: &ApiRequest, lines_max: usize) -> Result<CsvFile, Problem> {
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let empty_file = || Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns");
+    let empty_file = || {
+        Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns")
+            .in_chinese("文件的第一行应为列名")
+    };
     let file = CsvFile::read(&csv_file::decode(content_type, &call.body)?, lines_max).ok_or_else(empty_file)?;
     if file.rows.len() > lines_max {
         return Err(Problem::detailed(ErrorCode::BodyTooLarge, format!("at most {lines_max} lines")));

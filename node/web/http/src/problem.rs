@@ -214,7 +214,15 @@ impl Problem {
     /// Sets the position in an uploaded file that the refusal is about.
     #[must_use]
     pub fn with_position(self, position: mpss_formats::Fault) -> Self {
-        let problem = self.with_detail(position.to_string());
+        let summary = match self.cause {
+            Cause::Http(code) => code.message_zh(),
+            Cause::Refused(refusal) => refusal.message_zh(),
+        };
+        let line = (position.line > 0).then(|| format!("第 {} 行", position.line));
+        let column = (!position.column.is_empty()).then(|| format!("“{}”列", position.column));
+        let place: String = line.into_iter().chain(column).collect();
+        let zh = if place.is_empty() { summary.to_owned() } else { format!("{summary}，请检查{place}") };
+        let problem = self.with_detail(position.to_string()).in_chinese(zh);
         Self { position: Some(Box::new(position)), ..problem }
     }
 

@@ -9,6 +9,7 @@ use crate::labels::{Tone, province_name};
 use crate::lang::Lang;
 use crate::layout::Notice;
 use crate::routes::{ALARMS, CLUSTER};
+use crate::task::TASKS;
 
 /// Maximum number of lines.
 const NOTICES_MAX: usize = 3;
@@ -18,8 +19,9 @@ const EARLY_WARNINGS: [&str; 2] = ["certificate_expiring", "upgrade_incomplete"]
 /// Returns one notice for each kind of critical or major alarm, as this node last knew them, and one for
 /// mixed state versions or builds.
 pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<Notice> {
+    let mut notices = recovery_steps(context, lang, user);
     if !user.may_initiate(Permission::AlarmRead) {
-        return Vec::new();
+        return notices;
     }
     let (open, mut kinds) = (context.alarms.open(), Vec::<Vec<&AlarmInfo>>::new());
     let is_shown =
@@ -43,7 +45,7 @@ pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<No
             link: ALARMS.to_owned(),
         }
     };
-    let mut notices: Vec<_> = kinds.iter().take(NOTICES_MAX).map(notice).collect();
+    notices.extend(kinds.iter().take(NOTICES_MAX).map(notice));
     if let Some(more) = kinds.len().checked_sub(NOTICES_MAX).filter(|more| *more > 0) {
         let title = lang.t(format!("另有 {more} 类告警"), format!("{more} more"));
         notices.push(Notice { tone: Tone::Warn, title, detail: String::new(), link: ALARMS.to_owned() });
@@ -56,6 +58,24 @@ pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<No
         notices.extend(mixed_versions(lang, &newest).or_else(|| mixed_builds(lang, &builds)));
     }
     notices
+}
+
+/// Returns links to the tasks that end a restore or a quarantine, while they are due and `user` may do them.
+fn recovery_steps(context: &Context, lang: Lang, user: &Principal) -> Vec<Notice> {
+    let due = context.replica.read(|state| [state.closed_at().is_some(), !state.quarantine_alarms().is_empty()]);
+    let steps = [
+        (Permission::ProvinceOpen, "open_province", lang.t("恢复后开放业务", "Open the province")),
+        (Permission::QuarantineRelease, "release_quarantine", lang.t("解除隔离", "Release the quarantine")),
+    ];
+    let open =
+        steps.into_iter().zip(due).filter(|((permission, ..), is_due)| *is_due && user.may_initiate(*permission));
+    let notice = |((_, task, title), _): ((_, &str, &str), _)| Notice {
+        tone: Tone::Warn,
+        title: title.to_owned(),
+        detail: lang.t("处理完毕后，由此发起", "Request it here when the repair is complete").to_owned(),
+        link: format!("{TASKS}/{task}"),
+    };
+    open.map(notice).collect()
 }
 
 /// Returns a notice that names the outdated nodes, if there are any. `newest` has each node's newest state version.

@@ -345,10 +345,9 @@ impl FormError {
         let field = problem.field.clone().unwrap_or_else(|| usual.to_owned());
         let text =
             error_text(lang, &problem.code, &field).unwrap_or_else(|| lang.t(&problem.detail_zh, &problem.detail));
-        // The English detail begins with the line.
-        let line = problem.line.filter(|line| *line > 0 && lang == Lang::Chinese);
-        let place = line.map(|line| format!("文件第 {line} 行有误：")).unwrap_or_default();
-        Self { field, text: place + &sentence(text), code: problem.code.clone() }
+        let is_general = [ErrorCode::InvalidValue, ErrorCode::WrongType].iter().any(|code| text == code.message_zh());
+        let text = if is_general { "填写的内容不符合要求，请按说明核对后重新输入" } else { text };
+        Self { field, text: sentence(text), code: problem.code.clone() }
     }
 }
 

@@ -7,17 +7,9 @@ use crate::request::PageRequest;
 /// The query parameter with the name of the change.
 pub(crate) const DONE: &str = "done";
 
-/// Name, Chinese and English. An operation that is not listed is confirmed with its title.
+/// Name, Chinese and English. A task declares its own notice.
 const NOTICES: &[(&str, &str, &str)] = &[
-    ("drain", "已开始排空该节点。", "The node was told to drain."),
-    ("undrain", "该节点已恢复服务。", "The node has resumed service."),
-    ("transfer_leadership", "已切换主节点。", "The leadership was transferred."),
-    ("disconnect_province", "已断开该省。", "The province was disconnected."),
     ("suspend_sp", "已停用该商户。", "The merchant was suspended."),
-    ("suspend_user", "已停用该用户。", "The user was suspended."),
-    ("revoke_token", "已吊销该令牌。", "The token was revoked."),
-    ("check_identity", "身份核验已通过。", "The identity check has passed."),
-    ("report_loss", "已挂失，该号码的全部账户已冻结。", "The loss is reported, and all accounts are frozen."),
     ("work_order_passed_on", "工单已转出。", "The work order was passed on."),
     ("product_approved", "商品已通过审核。", "The product was approved."),
     ("product_rejected", "商品已驳回。", "The product was rejected."),
@@ -52,11 +44,6 @@ const NOTICES: &[(&str, &str, &str)] = &[
     ),
 ];
 
-/// Returns `true` if the change `name` has a notice of its own.
-pub fn exists(name: &str) -> bool {
-    NOTICES.iter().any(|(known, ..)| *known == name)
-}
-
 /// Returns the URL of the page at `path` with the notice of the change `name`.
 pub fn link(path: &str, name: &str) -> String {
     format!("{path}{}{DONE}={name}", if path.contains('?') { '&' } else { '?' })
@@ -65,9 +52,6 @@ pub fn link(path: &str, name: &str) -> String {
 /// Returns the notice that the URL of a signed-in user's request names.
 pub(crate) fn text(request: &PageRequest) -> Option<String> {
     let name = request.query.non_empty(DONE).filter(|_| request.principal.is_some())?;
-    if let Some(&(_, zh, en)) = NOTICES.iter().find(|(known, ..)| *known == name) {
-        return Some(request.t(zh, en).to_owned());
-    }
-    let (title, _) = request.operation_link(name, "", &[])?;
-    Some(request.t(format!("已完成：{title}。"), format!("Done: {title}.")))
+    let listed = || NOTICES.iter().find(|(known, ..)| *known == name).map(|(_, zh, en)| request.t(*zh, *en).to_owned());
+    listed().or_else(|| Some(request.task(name)?.notice(request.lang)))
 }

@@ -22,7 +22,6 @@ use mpss_http::rate_limit::RateLimiter;
 use mpss_runtime::Env;
 
 use crate::capability::Capability;
-use crate::catalogue::Catalogue;
 use crate::knowledge_base::KnowledgeBase;
 use crate::layout::FormError;
 use crate::navigation::Link;
@@ -62,7 +61,7 @@ pub struct PortalParts {
     pub sign_in: SignInForm,
     /// The help articles.
     pub help: KnowledgeBase,
-    /// The sidebar's links and the generated forms.
+    /// The sidebar's links and the tasks.
     pub map: &'static SiteMap,
     /// The path templates of the pages that accept a file.
     pub upload_routes: Vec<&'static str>,
@@ -76,8 +75,6 @@ pub struct PortalParts {
 pub struct SiteMap {
     /// The capabilities with their pages and links.
     pub capabilities: &'static [Capability],
-    /// The generated forms. Built on first use, so that a node starts without them.
-    pub catalogue: LazyLock<Catalogue>,
     /// The tasks of the capabilities. Built on first use, so that a node starts without them.
     pub tasks: LazyLock<Tasks>,
 }

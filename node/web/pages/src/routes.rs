@@ -2,6 +2,8 @@
 
 /// The sign-in of staff and merchants.
 pub const SIGN_IN: &str = "/operator/sign-in";
+/// The enrolment of an invited user.
+pub const ENROL: &str = "/operator/enrol";
 /// The requests that await a checker.
 pub const PENDING_APPROVALS: &str = "/operator/approvals";
 /// The parent of the staff's order pages.
@@ -39,8 +41,6 @@ pub const KEYS: &str = "/keys";
 pub const AUDIT: &str = "/audit";
 /// The changes that the audit log records.
 pub const CHANGES: &str = "/audit/changes";
-/// The generated forms of staff operations.
-pub const OPERATIONS: &str = "/operations";
 
 /// The review of products.
 pub const REVIEW: &str = "/review";
@@ -88,8 +88,6 @@ pub const RISK_RULES: &str = "/compliance/rules";
 pub const BACKTESTS: &str = "/compliance/backtests";
 /// The blocklist.
 pub const BLOCKLIST: &str = "/compliance/blocklist";
-/// The policy as one file.
-pub const POLICY_FILE: &str = "/compliance/policy";
 /// The regulator's monthly reports.
 pub const REGULATOR_REPORTS: &str = "/compliance/reports";
 /// The versions of the service agreement.
@@ -128,6 +126,8 @@ pub const REPORTS: &str = "/finance/reports";
 pub const SERVICE: &str = "/service";
 /// The parent of the staff's subscriber pages.
 pub const SUBSCRIBERS: &str = "/service/subscribers";
+/// The parent of the staff's account pages.
+pub const ACCOUNTS: &str = "/service/accounts";
 /// The work orders.
 pub const WORK_ORDERS: &str = "/service/work-orders";
 /// The disputes.

@@ -42,7 +42,10 @@ pub(super) fn request_of_file(call: &ApiRequest, sha256: [u8; 32]) -> Result<Cal
 }
 
 pub(super) fn day_of(text: &str) -> Result<BusinessDay, Problem> {
-    text.parse().map_err(|_| Problem::field(ErrorCode::InvalidTime, "day", "a day is written as 2026-11-23"))
+    text.parse().map_err(|_| {
+        Problem::field(ErrorCode::InvalidTime, "day", "a day is written as 2026-11-23")
+            .in_chinese("请输入日期，如 2026-11-23")
+    })
 }
 
 /// The import, with `run_id`, or the result of a check, with `lines`.

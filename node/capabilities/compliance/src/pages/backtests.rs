@@ -3,7 +3,7 @@
 use mpss_api::ApiProblem;
 use mpss_client::compliance::risk::{self, RiskBacktestRequest, RiskBacktestResponse};
 use mpss_core::amount::parse_amount;
-use mpss_domain::policy::PolicyKey;
+use mpss_domain::policy::{PolicyKey, PolicyType};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, State};
 use mpss_http::{ErrorCode, Problem};
@@ -63,7 +63,11 @@ async fn send(request: &PageRequest) -> Result<u32, ApiProblem> {
                 text.parse::<u32>().ok().map(|number| (i64::from(number) * unit).to_string())
             }
         };
-        let value = value.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, key, "a threshold is a number"))?;
+        let value = value.ok_or_else(|| {
+            let problem =
+                Problem::field(ErrorCode::InvalidValue, key, "a threshold is a number").in_chinese("请输入数字");
+            out_of_range(key, &active, problem.into())
+        })?;
         policy_file += &format!("{key} = {value}\n");
     }
     let body = RiskBacktestRequest { policy_file, from: form.get("from").into(), to: form.get("to").into() };
@@ -71,8 +75,32 @@ async fn send(request: &PageRequest) -> Result<u32, ApiProblem> {
     started.map(|receipt| receipt.number).map_err(|problem| {
         // The message of an invalid file names the key, which is also the name of its field.
         let key = THRESHOLDS.into_iter().map(|(key, ..)| key).find(|key| problem.detail.contains(key));
-        ApiProblem { field: key.map(str::to_owned).or(problem.field), ..problem }
+        match key {
+            Some(key) => out_of_range(key, &active, problem),
+            None => problem,
+        }
     })
+}
+
+/// Restates the refusal of the threshold `key` with what is allowed, in the unit of its field.
+fn out_of_range(key: &str, keys: &[PolicyKey], problem: ApiProblem) -> ApiProblem {
+    let unit = if key.ends_with("_ms") { MINUTE_MS } else { 1 };
+    let [min, max] = match keys.iter().find(|row| row.key == key).map(|row| &row.expected) {
+        Some(PolicyType::Integer(min, max)) => [(min + unit - 1) / unit, max / unit].map(|bound| bound.to_string()),
+        Some(PolicyType::Amount(min, max)) => [min, max].map(ToString::to_string),
+        _ => return problem,
+    };
+    let (zh, en) = match key {
+        "risk.merchant_spike.history_days" => ("，且不大于日均统计天数", ", and at most the days in the average"),
+        "risk.fake_trade.buyers" => ("，且小于最少同额订单数", ", and less than the minimum of equal orders"),
+        _ => ("", ""),
+    };
+    ApiProblem {
+        detail: format!("Enter a number from {min} to {max}{en}."),
+        detail_zh: format!("请填写 {min} 至 {max} 之间的数{zh}。"),
+        field: Some(key.to_owned()),
+        ..problem
+    }
 }
 
 fn status(lang: Lang, backtest: &RiskBacktestResponse) -> Cell {
@@ -114,10 +142,6 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
     if request.can(Permission::RiskBacktest) {
         let model = found.backtests.iter().find(|row| row.number.to_string() == request.query.get("like"));
         page.heading(lang.t("新的回测", "New backtest"));
-        // Only the English message has the valid range.
-        if let Some(problem) = problem.filter(|problem| problem.code == ErrorCode::InvalidPolicy.code()) {
-            page.hint(&problem.detail);
-        }
         page.form(form(request, model));
     }
     Ok(page.render(problem))

@@ -90,7 +90,10 @@ pub(crate) async fn ask_family_plans(api: &ApiState, lines: &mut [MemberLine]) -
 
 /// Parses the first month of a coverage.
 pub(crate) fn since(text: Option<&str>) -> Result<Option<Month>, Problem> {
-    let invalid = |IdError(detail)| Problem::field(ErrorCode::InvalidValue, "since", detail);
+    let invalid = |IdError(detail)| {
+        Problem::field(ErrorCode::InvalidValue, "since", detail)
+            .in_chinese("请输入月份，如 2026-11")
+    };
     text.map(|text| text.parse::<Month>().map_err(invalid)).transpose()
 }
 
@@ -109,7 +112,8 @@ pub(crate) fn position(cursor: Option<&str>) -> Result<Option<u64>, Problem> {
 }
 
 fn positive(name: &'static str, text: &str) -> Result<Money, Problem> {
-    let not_positive = || Problem::field(ErrorCode::InvalidAmount, name, "must be more than zero");
+    let not_positive =
+        || Problem::field(ErrorCode::InvalidAmount, name, "must be more than zero").in_chinese("金额应大于 0");
     Some(amount(name, text)?).filter(|value| value.is_positive()).ok_or_else(not_positive)
 }
 

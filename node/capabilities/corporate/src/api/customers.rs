@@ -51,7 +51,10 @@ const REFERENCE_CHARS_MAX: usize = 32;
 type MandateFields = [&'static str; 4];
 
 fn parse_credit_code(text: &str) -> Result<CreditCode, Problem> {
-    text.parse().map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidValue, "credit_code", detail))
+    text.parse().map_err(|IdError(detail)| {
+        Problem::field(ErrorCode::InvalidValue, "credit_code", detail)
+            .in_chinese("请输入营业执照上的 18 位统一社会信用代码，并核对每一位")
+    })
 }
 
 /// Validates a mandate and encrypts its account number. Also returns a keyed digest of that number for the request id:
@@ -65,17 +68,20 @@ fn mandate_terms(
     let bank = text::text(bank_field, &input.bank, text::NAME_CHARS_MAX)?;
     let number = field::bank_account(number_field, input.account_number.reveal())?;
     if number.len() > ACCOUNT_DIGITS_MAX {
-        return Err(Problem::field(ErrorCode::InvalidValue, number_field, "this account number has at most 28 digits"));
+        return Err(Problem::field(ErrorCode::InvalidValue, number_field, "this account number has at most 28 digits")
+            .in_chinese("账号最多 28 位数字"));
     }
     let reference = input.reference.clone();
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
     if !(1..=REFERENCE_CHARS_MAX).contains(&reference.len()) || !reference.bytes().all(is_allowed) {
-        return Err(Problem::field(ErrorCode::InvalidValue, reference_field, "1 to 32 letters, digits and hyphens"));
+        return Err(Problem::field(ErrorCode::InvalidValue, reference_field, "1 to 32 letters, digits and hyphens")
+            .in_chinese("请用 1 至 32 位字母、数字或“-”"));
     }
     let bank_name = input.bank_name.as_deref().map(|wanted| {
         let mut known = api.context.settings.named_banks().map(|(name, _)| name);
         known.find(|name| name.as_str() == wanted).ok_or_else(|| {
             Problem::field(ErrorCode::InvalidChoice, name_field, "no such bank is set up; omit it for the first bank")
+                .in_chinese("该银行尚未接入，请选择其他银行")
         })
     });
     let bank_name = bank_name.transpose()?;

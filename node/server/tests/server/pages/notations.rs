@@ -6,6 +6,8 @@ use mpss_domain::Month;
 use mpss_formats::phone_bills;
 use mpss_http::validation::field;
 use mpss_pages::form::Fields;
+use mpss_pages::lang::Lang;
+use mpss_pages::task::input;
 
 use super::*;
 
@@ -46,15 +48,14 @@ fn form(name: &str, text: &str) -> Fields {
 
 #[test]
 fn every_entry_point_reads_a_number_alike() {
-    let operation = SITE_MAP.catalogue.operations.iter().find(|operation| operation.id == "report_loss").unwrap();
     let december: Month = "2026-12".parse().unwrap();
     for (text, is_valid) in NUMBERS {
         let expected = is_valid.then(|| "18900000110".to_owned());
         let by_api = |text: &str| field::msisdn("msisdn", text).ok().map(|number| number.to_string());
         assert_eq!(by_api(&form("msisdn", text).number("msisdn")), expected, "page: {text}");
 
-        let path = operation.path_with(&form("msisdn", text)).unwrap();
-        assert_eq!(path.split('/').find_map(by_api), expected, "generated form: {text}");
+        let entered = input::phone("payee", "", "").parse(Lang::Chinese, text).ok();
+        assert_eq!(entered, expected.clone().map(Into::into), "task: {text}");
 
         let cell = field::lenient_msisdn("msisdn", text).ok();
         assert_eq!(cell.map(|number| number.to_string()), expected, "uploaded file: {text}");
@@ -69,9 +70,9 @@ fn every_entry_point_reads_a_number_alike() {
 
 #[test]
 fn every_entry_point_reads_an_amount_alike() {
-    let mut inputs = SITE_MAP.catalogue.operations.iter().flat_map(|operation| &operation.inputs);
-    assert!(inputs.any(|input| matches!(input.kind, mpss_pages::catalogue::Kind::Yuan)));
     for (text, is_valid) in AMOUNTS {
+        let entered = input::yuan("limit_fen", "", "").parse(Lang::Chinese, text).ok();
+        assert_eq!(entered, is_valid.then(|| 120_050.into()), "task: {text}");
         for name in ["amount", "price", "daily_limit", "cap_data", "recent_order.amount"] {
             let read = parse_amount(form(name, text).get(name)).ok();
             assert_eq!(read, is_valid.then_some(Money::fen(120_050)), "{name}: {text}");

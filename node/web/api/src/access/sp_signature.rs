@@ -115,5 +115,8 @@ impl ApiParts {
 pub fn key_id(text: &str) -> Result<SpKeyId, Problem> {
     let plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_'));
     let id = text.parse().ok().filter(|_| plain);
-    id.ok_or_else(|| Problem::field(ErrorCode::InvalidId, "key_id", "1 to 32 letters, digits, '.', '-' or '_'"))
+    id.ok_or_else(|| {
+        Problem::field(ErrorCode::InvalidId, "key_id", "1 to 32 letters, digits, '.', '-' or '_'")
+            .in_chinese("请用 1 至 32 位字母、数字、“.”“-”或“_”")
+    })
 }

@@ -23,6 +23,8 @@ pub struct Cell {
     /// Never wrapped.
     is_nowrap: bool,
     is_highlighted: bool,
+    /// The parts of the text between backticks are commands or identifiers.
+    has_code: bool,
     /// The value to sort by, if the text does not begin with it.
     sort_key: Option<i128>,
     /// Length of a bar below the value, in percent.
@@ -39,6 +41,11 @@ impl Cell {
     /// A plain text.
     pub fn text(text: impl ToString) -> Self {
         Self { text: text.to_string(), ..Self::default() }
+    }
+
+    /// A text whose parts between backticks are commands or identifiers.
+    pub fn with_code(text: impl ToString) -> Self {
+        Self { has_code: true, ..Self::text(text) }
     }
 
     /// An optional value; empty for `None`.
@@ -141,7 +148,7 @@ impl Cell {
 
     /// Returns the value as plain text.
     pub fn plain_text(&self) -> String {
-        self.text.clone()
+        if self.has_code { self.text.replace('`', "") } else { self.text.clone() }
     }
 
     pub(super) fn plain_caption(&self) -> &str {

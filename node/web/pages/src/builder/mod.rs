@@ -41,7 +41,6 @@ enum Block {
     Heading(String),
     /// CSS class and text of a paragraph.
     Text(&'static str, String),
-    EnglishHint(String),
     Figures(Vec<(&'static str, Cell)>),
     Facts(Vec<(&'static str, Cell)>),
     /// Items, each with a trailing value.
@@ -53,8 +52,6 @@ enum Block {
     Diagram(String),
     Form(Box<Form>),
     Links(Vec<Cell>),
-    /// Links in columns.
-    Menu(Vec<Cell>),
     /// Label, and completed and total units if known.
     Progress(String, Option<(u64, u64)>),
     Pages(ListPage<()>),
@@ -246,11 +243,6 @@ impl<'a> PageBuilder<'a> {
         self.blocks.push(Block::Text("soft", text.to_owned()));
     }
 
-    /// Like [`PageBuilder::hint`], for a text that exists only in English. A Chinese page collapses it.
-    pub fn english_hint(&mut self, text: &str) {
-        self.blocks.push(Block::EnglishHint(text.to_owned()));
-    }
-
     /// Adds a highlighted note.
     pub fn note(&mut self, text: &str) {
         self.blocks.push(Block::Text("note", text.to_owned()));
@@ -381,11 +373,6 @@ impl<'a> PageBuilder<'a> {
     /// Adds a row of links.
     pub fn links(&mut self, links: Vec<Cell>) {
         self.blocks.push(Block::Links(links));
-    }
-
-    /// Adds many links, in columns.
-    pub fn menu(&mut self, links: Vec<Cell>) {
-        self.blocks.push(Block::Menu(links));
     }
 
     /// Adds a progress bar and makes the page reload itself.

@@ -1,5 +1,7 @@
 //! Shows values and their changes with the labels and units of a task's form.
 
+use std::cmp::Reverse;
+
 use mpss_client::approvals::ApprovalChange;
 use mpss_domain::ApprovalId;
 use serde_json::Value;
@@ -189,11 +191,20 @@ impl PageRequest {
             let values = ApprovalChange::between([&Value::Null, &after]);
             let known =
                 values.iter().filter(|value| find(&scope, &task.inputs, &value.field, &after).is_some()).count();
-            ((unknown, std::cmp::Reverse(known)), described)
+            ((unknown, Reverse(known)), task.operation.id, described)
         };
-        let best = self.tasks_of(action).map(describe).min_by_key(|(rank, _)| *rank).map(|(_, described)| described);
-        let mut all =
-            best.unwrap_or_else(|| ApprovalChange::between(sides).into_iter().map(|change| (change, None)).collect());
+        let mut ranked: Vec<_> = self.tasks_of(action).map(describe).collect();
+        ranked.sort_by_key(|(rank, ..)| *rank);
+        let mut ranked = ranked.into_iter();
+        let plain = || ("", ApprovalChange::between(sides).into_iter().map(|change| (change, None)).collect());
+        let (operation, mut all) = ranked.next().map_or_else(plain, |(_, operation, described)| (operation, described));
+        // Other tasks of the same operation may declare the rest.
+        for (change, cells) in ranked.filter(|(_, other, _)| *other == operation).flat_map(|(.., described)| described)
+        {
+            if let Some((_, gap)) = all.iter_mut().find(|(own, cells)| cells.is_none() && own.field == change.field) {
+                *gap = cells;
+            }
+        }
         all.retain(|(change, _)| !is_next_version(change));
         all
     }

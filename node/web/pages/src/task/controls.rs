@@ -158,6 +158,7 @@ impl Input {
         };
         let is_marked =
             self.is_optional && self.blank.is_none() && !matches!(self.kind, Kind::Rows(_) | Kind::Group { .. });
+        let unit = unit.filter(|unit| !self.label.get(lang).contains(&format!("{unit}）")));
         let notes: Vec<_> = unit.into_iter().chain(is_marked.then(|| lang.t("选填", "optional"))).collect();
         let label = self.label.get(lang);
         if notes.is_empty() {

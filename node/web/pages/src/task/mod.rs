@@ -22,6 +22,7 @@ mod changes;
 mod controls;
 mod document;
 pub mod input;
+mod links;
 mod operation;
 mod options;
 mod page;
@@ -178,7 +179,8 @@ impl Task {
         Self { source: Some(Source::Response(Some(path), values)), ..self }
     }
 
-    /// Starts the form from the `values` of the state and the link, which have the shape of the request's body.
+    /// Starts the form from the `values` of the state and the link, which have the shape of the request's body. For the user of
+    /// a merchant or a company, the first subject must be a choice that has only their own records.
     pub fn edits_state(
         self,
         permission: Permission,

@@ -202,6 +202,11 @@ impl Options {
         })
     }
 
+    /// Returns `true` if the user may see the record `value`.
+    pub(super) fn knows(&self, scope: &Scope<'_>, value: &str) -> bool {
+        (self.lookup)(scope, value).is_some()
+    }
+
     /// Returns the label of `value`, or else the value.
     pub(super) fn label(&self, scope: &Scope<'_>, value: &str) -> String {
         (self.lookup)(scope, value).unwrap_or_else(|| value.to_owned())

@@ -5,12 +5,14 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::{Request, encoded};
-use mpss_http::ErrorCode;
+use mpss_domain::Refusal;
+use mpss_http::{ErrorCode, Problem};
 use serde_json::{Value, json};
 
 use super::controls::{ADD_ROW, Controls, REMOVE_ROW};
 use super::document::{decode, encode, get, is_same, plain, remove, set};
 use super::input::{Input, Kind, fields};
+use super::links::BACK;
 use super::reading::{Reader, Texts, fill, fill_row, row_numbers, rows_at};
 use super::submission::{Outcome, PURPOSE, place};
 use super::{File, Scope, Source, TASKS, Task};
@@ -18,7 +20,6 @@ use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::form::Fields;
 use crate::layout::{FormError, status_of};
 use crate::notice;
-use crate::operation_links::BACK;
 use crate::page::Page;
 use crate::request::{ErrorPage, PageRequest, PageResult, TOKEN, WORK_ORDER};
 use crate::routes::PENDING_APPROVALS;
@@ -169,18 +170,33 @@ impl Task {
     /// Returns the fields of `given` that say what the task is about, and where the user came from.
     fn link(&self, given: &Fields) -> Fields {
         let hidden = fields(&self.inputs).into_iter().filter(|input| matches!(input.kind, Kind::Hidden));
-        let names = self.subjects.iter().chain(hidden).map(|input| input.name.as_str()).chain([BACK]);
-        names.filter_map(|name| Some((name.to_owned(), given.non_empty(name)?.to_owned()))).collect()
+        let names = self.subjects.iter().chain(hidden).map(|input| input.name.as_str());
+        let values = names.map(|name| (name, given.non_empty(name))).chain([(BACK, given.local_path(BACK))]);
+        values.filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect()
     }
 
     fn missing_subject(&self, link: &Fields) -> Option<&Input> {
         self.subjects.iter().find(|subject| !link.has(&subject.name))
     }
 
+    /// Returns `false` if the user of a merchant or a company may have named another's record. The API checks that for
+    /// its own responses.
+    fn is_about_own_record(&self, request: &PageRequest, link: &Fields) -> bool {
+        let scope = Scope::new(request, link, &Value::Null);
+        let is_known = |subject: &Input| matches!(&subject.kind, Kind::Choice(options) if options.knows(&scope, link.get(&subject.name)));
+        request
+            .principal
+            .as_ref()
+            .is_some_and(|user| !user.is_external() || self.subjects.first().is_some_and(is_known))
+    }
+
     /// Returns the values in force in the shape of the form; null if there are none.
     async fn current(&self, request: &PageRequest, link: &Fields) -> Result<Value, ApiProblem> {
         let values = match &self.source {
             None => Value::Null,
+            Some(Source::State(..)) if !self.is_about_own_record(request, link) => {
+                return Err(Problem::not_found(Refusal::NotPermitted).into());
+            }
             Some(Source::State(permission, values)) => {
                 values(&*request.read(*permission).await?, link).unwrap_or_default()
             }

@@ -3,6 +3,8 @@
 //! A control whose text is unchanged or absent keeps its value exactly. Rows are listed by repeating the name of their
 //! input, once for each row's number, and each row carries its original values in a hidden field.
 
+use std::collections::BTreeSet;
+
 use mpss_http::ErrorCode;
 use serde_json::{Value, json};
 
@@ -28,7 +30,9 @@ pub(super) fn origin_key(prefix: &str) -> String {
 
 /// Returns the numbers of the rows of `key`.
 pub(super) fn row_numbers(form: &Fields, key: &str) -> Vec<u16> {
-    form.all(key).into_iter().filter_map(|number| number.parse().ok()).collect()
+    // Repeated numbers would multiply the rows within rows.
+    let numbers: BTreeSet<_> = form.all(key).into_iter().filter_map(|number| number.parse().ok()).collect();
+    numbers.into_iter().collect()
 }
 
 /// Adds the texts of the controls of `inputs` that show `document`, which is null if nothing is in force.

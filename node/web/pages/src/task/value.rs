@@ -169,7 +169,9 @@ impl Input {
                 "请输入日期和时间，如 2027-01-31 20:00。",
                 "Enter a date and a time, such as 2027-01-31 20:00.",
             ),
-            Kind::Month => (InvalidTime, "请输入年份和月份，如 2027-01。", "Enter a year and a month, such as 2027-01."),
+            Kind::Month => {
+                (InvalidTime, "请输入年份和月份，如 2027-01。", "Enter a year and a month, such as 2027-01.")
+            }
             Kind::TimeOfDay => (InvalidTime, "请输入 00:00 至 23:59 之间的时间。", "Enter a time from 00:00 to 23:59."),
             Kind::Phone => (InvalidMsisdn, "请输入 11 位手机号码。", "Enter a mobile number of 11 digits."),
             Kind::YesNo | Kind::Switch => (InvalidValue, "请选择“是”或“否”。", "Select yes or no."),
@@ -179,7 +181,10 @@ impl Input {
     }
 
     /// Converts the `text` of a single value, which is not empty. It does not check that a choice is offered.
-    pub(super) fn parse(&self, lang: Lang, text: &str) -> Result<Value, FormError> {
+    ///
+    /// # Errors
+    /// The error says what is allowed.
+    pub fn parse(&self, lang: Lang, text: &str) -> Result<Value, FormError> {
         let narrow = half_width(text);
         let quantity = match self.kind {
             Kind::Yuan => parse_yuan(&plain_yuan(text)),
@@ -192,7 +197,8 @@ impl Input {
             _ => return self.parse_text(lang, text, &narrow),
         };
         let quantity = quantity.ok_or_else(|| self.malformed(lang))?;
-        let range = self.range.clone().unwrap_or(0..=i64::MAX);
+        let range =
+            self.range.clone().unwrap_or(0..=if matches!(self.kind, Kind::Percent) { 1_000_000 } else { i64::MAX });
         match i64::try_from(quantity) {
             Ok(fen) if range.contains(&fen) && matches!(self.kind, Kind::Yuan) && !self.is_integer => {
                 Ok(yuan(fen).into())

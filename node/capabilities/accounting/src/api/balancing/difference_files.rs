@@ -40,7 +40,10 @@ type Line = (u64, Result<Decision, Problem>);
 /// Returns the lines with a resolution, and the number of other lines. Unknown columns are ignored, because the file is
 /// usually an edited export of the differences.
 fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem> {
-    let nothing = || Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns");
+    let nothing = || {
+        Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns")
+            .in_chinese("文件的第一行应为列名")
+    };
     let CsvFile { header, rows } =
         CsvFile::read(&csv_file::decode(content_type, bytes)?, LINES_MAX).ok_or_else(nothing)?;
     if rows.len() > LINES_MAX {

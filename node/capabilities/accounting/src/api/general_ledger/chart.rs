@@ -86,7 +86,8 @@ fn validate(request: &ChartOfAccounts, state: &mpss_domain::State) -> Result<Set
             return Err(Problem::refused(Refusal::TermsInvalid).with_field("accounts").with_detail(detail));
         }
         if !is_valid_code(&row.code) {
-            return Err(Problem::field(ErrorCode::InvalidId, "code", "1 to 32 digits, capitals, '.' or '-'"));
+            return Err(Problem::field(ErrorCode::InvalidId, "code", "1 to 32 digits, capitals, '.' or '-'")
+                .in_chinese("请用 1 至 32 位数字、大写字母、“.”或“-”"));
         }
         if !state.is_ledger_account(&row.account) {
             let refusal = Refusal::LedgerAccountUnknown;

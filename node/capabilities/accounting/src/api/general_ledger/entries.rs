@@ -138,7 +138,8 @@ fn validate(request: &NewJournalEntry, state: &mpss_domain::State) -> Result<Pos
                 ErrorCode::InvalidChoice,
                 "account",
                 "several accounts have this code; give the name",
-            ));
+            )
+            .in_chinese("多个科目使用此编码，请按名称选择"));
         }
         let Some(account) = LedgerAccount::OWN.iter().find(|account| account.to_string() == *name) else {
             let exists = state.is_ledger_account(name);

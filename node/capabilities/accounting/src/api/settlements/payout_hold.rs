@@ -103,7 +103,10 @@ async fn release(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult
         });
     }
     for Date(day) in &request.days_without_statement {
-        let invalid = |_| Problem::field(ErrorCode::InvalidTime, "days_without_statement", "a date such as 2026-01-01");
+        let invalid = |_| {
+            Problem::field(ErrorCode::InvalidTime, "days_without_statement", "a date such as 2026-01-01")
+                .in_chinese("请输入日期，如 2026-01-01")
+        };
         command.days_without_statement.push(day.parse().map_err(invalid)?);
     }
     mpss_api::submit::submit(&api, call.request(key, &request), Command::ReleasePayouts(Box::new(command)), None).await

@@ -50,9 +50,10 @@ pub(super) async fn of_day(api: &ApiState, call: &ApiRequest, sp: SpId) -> Handl
 /// A counterparty's statement of the month that the path names.
 pub(super) async fn of_month(api: &ApiState, call: &ApiRequest, counterparty: Counterparty) -> HandlerResult {
     call.query(&[])?;
-    let first_day: BusinessDay = format!("{}-01", call.param("month"))
-        .parse()
-        .map_err(|_| Problem::field(ErrorCode::InvalidTime, "month", "a month is written as 2026-11"))?;
+    let first_day: BusinessDay = format!("{}-01", call.param("month")).parse().map_err(|_| {
+        Problem::field(ErrorCode::InvalidTime, "month", "a month is written as 2026-11")
+            .in_chinese("请输入月份，如 2026-11")
+    })?;
     let state = rows::newest(api).await?;
     state.check_counterparty(&counterparty).map_err(Problem::not_found)?;
     // A mistyped name must not look like a month without business.

@@ -44,7 +44,10 @@ pub(super) fn minute(name: &'static str, text: &str) -> Result<u16, Problem> {
         part.parse::<u16>().ok().filter(|number| part.len() == 2 && !part.starts_with('+') && *number < end)
     };
     let minute = text.split_once(':').and_then(|(hours, minutes)| Some(part(hours, 24)? * 60 + part(minutes, 60)?));
-    minute.ok_or_else(|| Problem::field(ErrorCode::InvalidTime, name, "a time of day from 00:00 to 23:59"))
+    minute.ok_or_else(|| {
+        Problem::field(ErrorCode::InvalidTime, name, "a time of day from 00:00 to 23:59")
+            .in_chinese("请输入 00:00 至 23:59 之间的时间")
+    })
 }
 
 /// A field that repeats the path must agree with it.

@@ -348,7 +348,8 @@ fn requested_member(input: &MembersRequest<'_>) -> Result<Member, Problem> {
                 && port.parse::<u16>().is_ok_and(|port| port > 0)
         });
     if !is_address {
-        return Err(Problem::field(ErrorCode::InvalidUrl, "raft_address", "expected host:port"));
+        return Err(Problem::field(ErrorCode::InvalidUrl, "raft_address", "expected host:port")
+            .in_chinese("请输入主机名和端口，如 10.44.0.4:7000"));
     }
     Ok(Member { raft_address: raft_address.to_owned(), http_url: text::url("http_url", http_url)? })
 }

@@ -84,8 +84,10 @@ async fn issue(
     field::within("from", from.len(), 0..=NETWORKS_MAX)?;
     let network = |text: &String| text.parse().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from));
     let from: Option<_> = from.iter().map(|text| network(text).map(|network| network.to_string())).collect();
-    let from =
-        from.ok_or_else(|| Problem::field(ErrorCode::InvalidValue, "from", "such as 10.44.9.7 or 10.44.9.0/24"))?;
+    let from = from.ok_or_else(|| {
+        Problem::field(ErrorCode::InvalidValue, "from", "such as 10.44.9.7 or 10.44.9.0/24")
+            .in_chinese("请输入 IP 地址或网段，如 10.44.9.7 或 10.44.9.0/24")
+    })?;
     let token = draw_token(api.here(), &*api.context.env.random);
     let command = Command::CreateToken(Box::new(CreateToken { name, digest: digest(&token), holder, from, days }));
     submit(api, request, command, Some(token)).await

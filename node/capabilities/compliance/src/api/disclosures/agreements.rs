@@ -97,7 +97,8 @@ fn paragraphs(name: &'static str, given: &str, chars_max: usize) -> Result<Vec<S
     }
     // Trimming would hide a control character at either end of a line, which the schema forbids.
     if given.bytes().any(|byte| byte.is_ascii_control() && !matches!(byte, b'\n' | b'\r')) {
-        return Err(Problem::field(ErrorCode::InvalidText, name, "must not contain tabs or other control characters"));
+        return Err(Problem::field(ErrorCode::InvalidText, name, "must not contain tabs or other control characters")
+            .in_chinese("不能含有制表符或其他控制字符"));
     }
     given.lines().map(str::trim).filter(|line| !line.is_empty()).map(|line| text(name, line, chars_max)).collect()
 }

@@ -24,8 +24,10 @@ pub fn validate(input: &SpProfile) -> Result<BusinessProfile, Problem> {
         .as_deref()
         .map(|value| text::text("profile.risk_assessment", value, ASSESSMENT_CHARS_MAX));
     Ok(BusinessProfile {
-        credit_code: code
-            .map_err(|IdError(detail)| Problem::field(ErrorCode::InvalidValue, "profile.credit_code", detail))?,
+        credit_code: code.map_err(|IdError(detail)| {
+            Problem::field(ErrorCode::InvalidValue, "profile.credit_code", detail)
+                .in_chinese("请输入营业执照上的 18 位统一社会信用代码，并核对每一位")
+        })?,
         trade: trade.transpose()?,
         expected_monthly_sales: sales.transpose()?,
         risk_assessment: assessment.transpose()?,

@@ -34,8 +34,10 @@ pub(super) async fn customer_in_path(api: &ApiState, call: &ApiRequest) -> Resul
 
 /// Validates the field `id_number`. The error never echoes the input.
 pub(crate) fn digests_of(api: &ApiState, id_number: &str) -> Result<IdDigests, Problem> {
-    let number = IdNumber::parse(id_number, api.wall_time().business_day())
-        .map_err(|error| Problem::field(ErrorCode::InvalidValue, "id_number", error.to_string()))?;
+    let number = IdNumber::parse(id_number, api.wall_time().business_day()).map_err(|error| {
+        Problem::field(ErrorCode::InvalidValue, "id_number", error.to_string())
+            .in_chinese("请输入 18 位身份证号码，并核对每一位")
+    })?;
     let national = nation::persons::key(&api.context).map(|key| key.code(&number));
     Ok(IdDigests { key: api.card_cipher()?.person_key(&number), national })
 }

@@ -42,9 +42,12 @@ fn read_document(api: &ApiState, call: &ApiRequest) -> Result<Document, Problem>
     let input: PersonDocumentRequest<'_> = call.json()?;
     let name = PersonName::parse(input.full_name.reveal()).ok_or_else(|| {
         Problem::field(ErrorCode::InvalidText, "full_name", "a name has 2 to 50 letters, middle dots or spaces")
+            .in_chinese("姓名应为 2 至 50 个汉字或字母，可含间隔号")
     })?;
-    let number = IdNumber::parse(input.id_number.reveal(), today)
-        .map_err(|error| Problem::field(ErrorCode::InvalidValue, "id_number", error.to_string()))?;
+    let number = IdNumber::parse(input.id_number.reveal(), today).map_err(|error| {
+        Problem::field(ErrorCode::InvalidValue, "id_number", error.to_string())
+            .in_chinese("请输入 18 位身份证号码，并核对每一位")
+    })?;
     let invalid_day = |detail: &'static str| Problem::field(ErrorCode::InvalidTime, "valid_until", detail);
     let valid_until = input.valid_until.as_deref().map(str::parse::<BusinessDay>).transpose();
     let valid_until = valid_until.map_err(|IdError(detail)| invalid_day(detail))?;

@@ -53,7 +53,8 @@ async fn start(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let from = field::parse("from", &body.from)?;
     let to = field::parse("to", &body.to)?;
     if to < from || to.0 - from.0 >= DAYS_MAX {
-        return Err(Problem::field(ErrorCode::InvalidTime, "to", "not before from, and at most 365 days after it"));
+        return Err(Problem::field(ErrorCode::InvalidTime, "to", "not before from, and at most 365 days after it")
+            .in_chinese("截止日期不能早于起始日期，且相隔不超过 365 天"));
     }
     let state = view(&api).await?;
     let thresholds = read_or_problem(&body.policy_file, &state.policies())

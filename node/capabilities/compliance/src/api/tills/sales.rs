@@ -52,7 +52,10 @@ pub(super) fn routes() -> Vec<Route> {
 /// Parses a till's reference. It becomes part of a path, so it has only characters that need no encoding.
 fn parse_reference(text: &str) -> Result<OrderReference, Problem> {
     let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
-    let invalid = || Problem::field(ErrorCode::InvalidValue, "reference", "1 to 64 letters, digits, `-` or `_`");
+    let invalid = || {
+        Problem::field(ErrorCode::InvalidValue, "reference", "1 to 64 letters, digits, `-` or `_`")
+            .in_chinese("请用 1 至 64 位字母、数字、“-”或“_”")
+    };
     text.parse().ok().filter(|_| is_plain).ok_or_else(invalid)
 }
 
@@ -125,7 +128,10 @@ async fn sell(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let (key, terminal): (_, TerminalId) = (call.key()?, call.id()?);
     let input: TillSaleRequest<'_> = call.json()?;
     let reference = parse_reference(input.reference.as_str())?;
-    let malformed = || Problem::field(ErrorCode::InvalidValue, "payment_code", "not a valid payment code");
+    let malformed = || {
+        Problem::field(ErrorCode::InvalidValue, "payment_code", "not a valid payment code")
+            .in_chinese("这不是有效的付款码，请重新扫描")
+    };
     let code = CodeDigits::parse(input.payment_code.reveal()).ok_or_else(malformed)?;
     let amount = field::optional("amount", &input.amount)?;
     let named: Option<ProductId> = field::optional("product_id", &input.product_id)?;

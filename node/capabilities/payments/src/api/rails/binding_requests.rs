@@ -76,7 +76,10 @@ pub(crate) async fn create(State(api): State<ApiState>, call: ApiRequest) -> Han
     let input: BindCardRequest<'_> = call.json()?;
     let msisdn = field::parse("msisdn", &input.msisdn)?;
     let bank = digits("bank", input.bank.as_str(), 8..=11)?.to_owned();
-    let malformed = || Problem::field(ErrorCode::InvalidValue, "card_number", "not a valid card number");
+    let malformed = || {
+        Problem::field(ErrorCode::InvalidValue, "card_number", "not a valid card number")
+            .in_chinese("银行卡号有误，请核对每一位")
+    };
     let number =
         Pan::new(&field::ungrouped(input.card_number.reveal())).filter(Pan::is_luhn_valid).ok_or_else(malformed)?;
     api.check_number(&call, msisdn)?;

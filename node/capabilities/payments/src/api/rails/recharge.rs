@@ -18,8 +18,10 @@ const BY_RECHARGE_CARD: &str = "by recharge card";
 pub(crate) fn card_of(input: &TopUpRequest<'_>) -> Result<CardPin, Problem> {
     only_fields(input, &["card_pin"], BY_RECHARGE_CARD)?;
     let pin = required_field("card_pin", input.card_pin.as_ref(), BY_RECHARGE_CARD)?;
-    let malformed =
-        || Problem::field(ErrorCode::InvalidValue, "card_pin", "the PIN of a recharge card has 8 to 32 digits");
+    let malformed = || {
+        Problem::field(ErrorCode::InvalidValue, "card_pin", "the PIN of a recharge card has 8 to 32 digits")
+            .in_chinese("充值卡密码应为 8 至 32 位数字")
+    };
     CardPin::parse_recharge(&field::ungrouped(pin.reveal())).ok_or_else(malformed)
 }
 

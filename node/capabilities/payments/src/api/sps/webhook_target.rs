@@ -10,6 +10,7 @@ pub(crate) fn validate(settings: &Settings, value: &str) -> Result<String, Probl
     let url = text::url("webhook_url", value)?;
     match WebhookPolicy::of(settings).check(&url) {
         Ok(_) => Ok(url),
-        Err(reason) => Err(Problem::field(ErrorCode::InvalidUrl, "webhook_url", reason.to_string())),
+        Err(reason) => Err(Problem::field(ErrorCode::InvalidUrl, "webhook_url", reason.to_string())
+            .in_chinese("平台不能向此地址发送通知，请使用公网可访问的 https:// 网址")),
     }
 }

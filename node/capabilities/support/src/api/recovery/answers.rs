@@ -58,7 +58,10 @@ fn parse_order(answer: &OrderAnswer) -> Result<(BusinessDay, Money), Problem> {
 
 fn parse_month(text: &str) -> Result<u32, Problem> {
     let first_day = format!("{text}-01").parse::<BusinessDay>();
-    let invalid = |_| Problem::field(ErrorCode::InvalidTime, "opening_month", "a month is written as 2026-11");
+    let invalid = |_| {
+        Problem::field(ErrorCode::InvalidTime, "opening_month", "a month is written as 2026-11")
+            .in_chinese("请输入月份，如 2026-11")
+    };
     first_day.map(BusinessDay::month).map_err(invalid)
 }
 

@@ -53,7 +53,8 @@ async fn set(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     // A longer number could send the subscribers' calls to an outside line.
     let is_extension = |text: &str| (2..=8).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
     if body.extension.as_deref().is_some_and(|text| !is_extension(text)) {
-        return Err(Problem::field(ErrorCode::InvalidValue, "extension", "2 to 8 digits"));
+        return Err(Problem::field(ErrorCode::InvalidValue, "extension", "2 to 8 digits")
+            .in_chinese("分机号应为 2 至 8 位数字"));
     }
     let request = call.request(key, &body);
     submit(&api, request, Command::SetAvailability(SetAvailability { extension: body.extension }), None).await

@@ -111,7 +111,10 @@ pub(crate) async fn send(State(api): State<ApiState>, call: ApiRequest) -> Handl
         return Err(Problem::refused(Refusal::SpNotFound).for_path_resource());
     }
     let content_type = call.headers().get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let empty_file = || Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns");
+    let empty_file = || {
+        Problem::field(ErrorCode::InvalidText, "body", "the first line must name the columns")
+            .in_chinese("文件的第一行应为列名")
+    };
     let CsvFile { header, rows } =
         CsvFile::read(&csv_file::decode(content_type, &call.body)?, LINES_MAX).ok_or_else(empty_file)?;
     let positions =
