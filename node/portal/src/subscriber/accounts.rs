@@ -44,7 +44,7 @@ impl Accounts {
         self.about == account.account_id.as_str() && self.form == name
     }
 
-    /// Returns the submitted value of a limit, or else the one in force.
+    /// Returns the submitted value of a limit, or else the current one.
     fn limit(&self, account: &AccountResponse, name: &str) -> String {
         if self.is_submitted(account, "limits") {
             return self.input.get(name).to_owned();

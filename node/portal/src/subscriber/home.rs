@@ -9,14 +9,14 @@ use mpss_pages::layout::Layout;
 use mpss_pages::request::PageRequest;
 use mpss_values::{AccountKind, AccountStatus};
 
-use super::shop::{self, Shelves};
+use super::shop::{self, ProductLists};
 use super::statement::{Line, with_titles};
 use super::{accounts, agreement};
 
 /// The number of the wallet's latest transactions.
 const LINES: &str = "3";
 /// Maximum number of products of the visited province, and of the others.
-const SHELF_PRODUCTS_MAX: usize = 6;
+const PRODUCTS_MAX: usize = 6;
 
 #[derive(Template)]
 #[template(path = "portal/subscriber/home.html")]
@@ -27,7 +27,7 @@ struct HomePage {
     /// True if the subscriber is known to have no open wallet.
     lacks_wallet: bool,
     lines: Vec<Line>,
-    shelves: Shelves,
+    lists: ProductLists,
     /// True if the subscriber has a version of the service agreement to accept.
     is_agreement_due: bool,
 }
@@ -51,11 +51,11 @@ pub(super) async fn show(request: PageRequest) -> Response {
     let (p, _) = request.layout_with_error(request.t("首页", "Home"), "/", money.as_ref().err());
     let lacks_wallet = matches!(money, Ok((None, _)));
     let (wallet, lines) = money.unwrap_or_default();
-    let mut shelves = catalogue.map(|catalogue| Shelves::of(&request, catalogue)).unwrap_or_default();
-    shelves.visited.truncate(SHELF_PRODUCTS_MAX);
-    shelves.others.truncate(SHELF_PRODUCTS_MAX);
+    let mut lists = catalogue.map(|catalogue| ProductLists::of(&request, catalogue)).unwrap_or_default();
+    lists.visited.truncate(PRODUCTS_MAX);
+    lists.others.truncate(PRODUCTS_MAX);
     let is_agreement_due = agreement::is_due(&request);
-    request.render(StatusCode::OK, &HomePage { p, number, wallet, lacks_wallet, lines, shelves, is_agreement_due })
+    request.render(StatusCode::OK, &HomePage { p, number, wallet, lacks_wallet, lines, lists, is_agreement_due })
 }
 
 async fn wallet_with_lines(request: &PageRequest) -> Result<(Option<AccountResponse>, Vec<Line>), ApiProblem> {

@@ -31,7 +31,7 @@ struct ShopPage {
     /// The home of a guest from another province.
     home: Option<HomeProvince>,
     /// `None` until a guest has entered a valid number.
-    shelves: Option<Shelves>,
+    lists: Option<ProductLists>,
     /// The URL and the name of each category, and whether it is the current one.
     categories: Vec<(String, &'static str, bool)>,
     category: Option<Application>,
@@ -45,7 +45,7 @@ struct ShopPage {
 
 /// A page of the catalogue. The default is one that could not be read.
 #[derive(Default)]
-pub(super) struct Shelves {
+pub(super) struct ProductLists {
     /// The name of the other province in which the subscriber is now.
     pub(super) visited_province: Option<String>,
     pub(super) visited: Vec<CatalogueProduct>,
@@ -55,7 +55,7 @@ pub(super) struct Shelves {
     pub(super) query: String,
 }
 
-impl Shelves {
+impl ProductLists {
     pub(super) fn of(request: &PageRequest, catalogue: CatalogueResponse) -> Self {
         let CatalogueResponse { msisdn, location, products, complete, .. } = catalogue;
         let is_roaming = location.value() != request.portal.province();
@@ -110,13 +110,15 @@ pub(super) async fn show(request: PageRequest) -> Response {
     let (p, status) = request.layout_with_error(request.t("商城", "Shop"), PATH, problem);
     let mut home = None;
     let mut next = None;
-    let shelves = match found {
+    let lists = match found {
         Some(Ok(catalogue)) => {
             home = HomeProvince::of(&request, catalogue.home_province.value()).await;
             next = catalogue.next_cursor.as_ref().map(|cursor| request.link(PATH, &[("cursor", cursor)]));
-            Some(Shelves::of(&request, catalogue))
+            Some(ProductLists::of(&request, catalogue))
         }
-        Some(Err(_)) if p.field_error("msisdn").is_none() || request.subscriber().is_some() => Some(Shelves::default()),
+        Some(Err(_)) if p.field_error("msisdn").is_none() || request.subscriber().is_some() => {
+            Some(ProductLists::default())
+        }
         _ => None,
     };
     let tab = |of: Option<Application>| {
@@ -127,7 +129,7 @@ pub(super) async fn show(request: PageRequest) -> Response {
         p,
         guest: request.subscriber().is_none().then_some(number),
         home,
-        shelves,
+        lists,
         categories: std::iter::once(None).chain(CATEGORIES.map(Some)).map(tab).collect(),
         category,
         q: request.query.get("q").to_owned(),

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 /// The longest time that a page waits for a part that it can do without.
-pub const PATIENCE: Duration = Duration::from_millis(500);
+pub const PAGE_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The limits of a [`RecentReads`].
 #[derive(Debug, Clone, Copy)]
@@ -38,7 +38,7 @@ struct Entry<V> {
     began: Duration,
     /// Closes when that read ends.
     reading: watch::Receiver<()>,
-    /// True if the last read that ended took longer than [`PATIENCE`].
+    /// True if the last read that ended took [`PAGE_WAIT_MAX`] or longer.
     is_slow: bool,
     /// Performs the read, and later deletes the entry.
     task: TaskHandle,
@@ -72,8 +72,8 @@ impl<K: Ord + Clone + Send + 'static, V: Clone + Send + 'static> RecentReads<K, 
 
     /// Returns the value of `key`, or `None` if there is none in time. `read` returns `None` if it fails.
     ///
-    /// Concurrent callers share one read. They wait until [`PATIENCE`] after its start, and not at all if the previous
-    /// read was slower than that.
+    /// Concurrent callers share one read. They wait until [`PAGE_WAIT_MAX`] after its start, and not at all if the previous
+    /// read took that long.
     pub async fn get(&self, key: K, read: BoxFuture<'static, Option<V>>) -> Option<V> {
         match self.begin(&key, read) {
             Wait::No => {}
@@ -111,7 +111,7 @@ impl<K: Ord + Clone + Send + 'static, V: Clone + Send + 'static> RecentReads<K, 
     }
 
     fn wait_for(entry: &Entry<V>) -> Wait<V> {
-        if entry.is_slow { Wait::No } else { Wait::ForTask(entry.reading.clone(), entry.began + PATIENCE) }
+        if entry.is_slow { Wait::No } else { Wait::ForTask(entry.reading.clone(), entry.began + PAGE_WAIT_MAX) }
     }
 
     fn task(&self, key: K, read: BoxFuture<'static, Option<V>>, ended: watch::Sender<()>) -> BoxFuture<'static, ()> {
@@ -122,7 +122,7 @@ impl<K: Ord + Clone + Send + 'static, V: Clone + Send + 'static> RecentReads<K, 
             let value = read.await;
             let now = clock.monotonic();
             if let Some(entry) = entries.lock().get_mut(&key) {
-                entry.is_slow = now > entry.began + PATIENCE;
+                entry.is_slow = now >= entry.began + PAGE_WAIT_MAX;
                 entry.value = value.map(|value| (now, value)).or(entry.value.take());
             }
             drop(ended);
@@ -136,9 +136,9 @@ impl<K: Ord + Clone + Send + 'static, V: Clone + Send + 'static> RecentReads<K, 
     }
 }
 
-/// Returns the result of `read`, or `None` after [`PATIENCE`].
+/// Returns the result of `read`, or `None` after [`PAGE_WAIT_MAX`].
 pub async fn briefly<V>(env: &Env, read: BoxFuture<'_, Option<V>>) -> Option<V> {
-    match futures::future::select(read, env.clock.sleep(PATIENCE)).await {
+    match futures::future::select(read, env.clock.sleep(PAGE_WAIT_MAX)).await {
         futures::future::Either::Left((value, _)) => value,
         futures::future::Either::Right(_) => None,
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mpss_api::recent_reads::PATIENCE;
+use mpss_api::recent_reads::PAGE_WAIT_MAX;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::{AccountKind, AccountSelector, OrderId, PasswordCheck, PaymentId};
 use mpss_gateways::ismp::IsmpRail;
@@ -162,7 +162,7 @@ async fn silent_province_delays_the_wallet_once_and_hides_no_purchase() {
     assert!(matches!(site.node.propose(Command::Pay(Box::new(pay))).await.outcome, Outcome::Paid(_)));
     site.node.peers.behave(HomeFaults::HoldsBefore);
 
-    for wait_max in [PATIENCE * 3 / 2, PATIENCE / 2, PATIENCE / 2] {
+    for wait_max in [PAGE_WAIT_MAX * 3 / 2, PAGE_WAIT_MAX / 2, PAGE_WAIT_MAX / 2] {
         let (page, waited) = browser.timed("/").await;
         assert!(waited < wait_max, "{waited:?}");
         for part in ["¥43.00", "-¥7.00", &own, INCOMPLETE, "You are in Sichuan"] {
@@ -171,7 +171,10 @@ async fn silent_province_delays_the_wallet_once_and_hides_no_purchase() {
         tokio::time::advance(Duration::from_secs(15)).await;
     }
     let (page, waited) = browser.timed("/orders").await;
-    assert!(waited < PATIENCE / 2 && page.contains(&format!("/orders/{order}")) && page.contains("-¥7.00"), "{page}");
+    assert!(
+        waited < PAGE_WAIT_MAX / 2 && page.contains(&format!("/orders/{order}")) && page.contains("-¥7.00"),
+        "{page}"
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -189,5 +192,8 @@ async fn location_is_shown_only_to_its_subscriber_and_not_for_long() {
     ismp.faults.set_profile(FaultProfile { dead: true, ..FaultProfile::default() });
     tokio::time::advance(Duration::from_secs(61)).await;
     let (page, waited) = browser.timed("/").await;
-    assert!(waited < PATIENCE * 3 / 2 && page.contains("¥50.00") && page.contains(INCOMPLETE), "{waited:?}: {page}");
+    assert!(
+        waited < PAGE_WAIT_MAX * 3 / 2 && page.contains("¥50.00") && page.contains(INCOMPLETE),
+        "{waited:?}: {page}"
+    );
 }

@@ -181,8 +181,7 @@ async fn product_page_prompts_guest_for_number() {
     for (typed, status) in [("110", StatusCode::UNPROCESSABLE_ENTITY), (&local(1).to_string(), StatusCode::OK)] {
         let response = browser.get(&format!("/products/{product}?number={typed}")).await;
         assert_eq!(response.status, status, "{typed}: {}", response.text);
-        let action = format!("action=\"/products/{product}\"");
-        assert_eq!(response.text.contains(&action), typed == "110", "a field to type one");
+        assert_eq!(response.text.contains("type=\"tel\" name=\"number\""), typed == "110", "a field to type one");
     }
     assert!(prompt.text.contains("name=\"number\""), "{}", prompt.text);
 }
