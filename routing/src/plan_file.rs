@@ -68,6 +68,24 @@ pub struct PlanFileError {
     pub reason: String,
 }
 
+impl PlanFileError {
+    /// Returns the line, and what it must contain, in Chinese.
+    #[must_use]
+    pub fn in_chinese(&self) -> String {
+        let header = if self.file == PlanFile::NumberPlan { PLAN_HEADER } else { PORTS_HEADER };
+        let rule = match self.field {
+            Some("first_prefix") => "起始号段须为以 1 开头的 7 位数字，且大于上一行的结束号段".to_owned(),
+            Some("last_prefix") => "结束号段须为以 1 开头的 7 位数字，且不小于起始号段".to_owned(),
+            Some("province") => "归属省须为两位省份代码，如广东为 44".to_owned(),
+            Some("operator") => "运营商名称有误，应形如 china-telecom、china-mobile 或 china-unicom".to_owned(),
+            Some("msisdn") => "号码须为以 1 开头的 11 位数字".to_owned(),
+            Some("date") => "日期须形如 2026-01-31，且不晚于今天".to_owned(),
+            _ => format!("文件须为 UTF-8 编码的 CSV，首行为 {header}，其后至少有一行，各行列数与首行相同"),
+        };
+        format!("第 {} 行：{rule}", self.line)
+    }
+}
+
 /// Parses a number plan.
 ///
 /// # Errors

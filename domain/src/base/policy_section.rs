@@ -6,17 +6,13 @@
 use std::ops::RangeInclusive;
 
 use crate::base::money::Money;
-use crate::base::policy_value::PolicyValue;
+use crate::base::policy_value::{PolicyType, PolicyValue};
 use crate::base::time::BusinessDay;
 
-/// Maximum of an integer without a declared range: the largest that every JSON reader represents exactly.
-const NUMBER_MAX: i64 = (1 << 53) - 1;
 /// Maximum of an amount without a declared range. Sums of such amounts are far from overflow.
 const AMOUNT_MAX: Money = Money::INPUT_MAX;
 /// Maximum length of a text without a declared range, in characters.
 const CHARS_MAX: i64 = 8_000;
-/// Maximum length of a list.
-const ITEMS_MAX: usize = 1_000;
 
 /// The declared minimum and maximum of a key, if it has any.
 pub(crate) type Bounds = Option<(i64, i64)>;
@@ -35,8 +31,8 @@ pub(crate) trait Scalar: Sized {
     /// Returns `None` if the value has another type or is out of range.
     fn from_value(value: &PolicyValue, bounds: Bounds) -> Option<Self>;
 
-    /// Describes the valid values, as the words after "must be".
-    fn expected(bounds: Bounds) -> String;
+    /// Returns the valid values.
+    fn expected(bounds: Bounds) -> PolicyType;
 }
 
 /// A [`Scalar`] whose type is erased.
@@ -46,7 +42,7 @@ pub(crate) trait AnyScalar {
     /// Replaces the value. Returns `false`, and changes nothing, if `value` is invalid.
     fn write(&mut self, value: &PolicyValue, bounds: Bounds) -> bool;
 
-    fn describe(&self, bounds: Bounds) -> String;
+    fn describe(&self, bounds: Bounds) -> PolicyType;
 }
 
 impl<T: Scalar> AnyScalar for T {
@@ -58,7 +54,7 @@ impl<T: Scalar> AnyScalar for T {
         T::from_value(value, bounds).map(|new| *self = new).is_some()
     }
 
-    fn describe(&self, bounds: Bounds) -> String {
+    fn describe(&self, bounds: Bounds) -> PolicyType {
         T::expected(bounds)
     }
 }
@@ -173,8 +169,8 @@ macro_rules! policy_choice {
                 }
             }
 
-            fn expected(_: $crate::base::policy_section::Bounds) -> String {
-                [$(concat!("\"", $text, "\"")),+].join(" or ")
+            fn expected(_: $crate::base::policy_section::Bounds) -> $crate::base::policy_value::PolicyType {
+                $crate::base::policy_value::PolicyType::Choice(&[$($text),+])
             }
         }
     };
@@ -194,7 +190,7 @@ macro_rules! integers {
     ($($kind:ty),*) => {$(
         impl Bound for $kind {
             fn number(self) -> i64 {
-                (self as i128).min(i128::from(NUMBER_MAX)) as i64
+                (self as i128).min(i128::from(PolicyType::NUMBER_MAX)) as i64
             }
         }
 
@@ -210,11 +206,9 @@ macro_rules! integers {
                 within(*number, bounds.unwrap_or((0, Self::MAX.number())))?.try_into().ok()
             }
 
-            fn expected(bounds: Bounds) -> String {
-                match bounds.unwrap_or((0, Self::MAX.number())) {
-                    (min, NUMBER_MAX) => format!("an integer from {}", PolicyValue::Number(min)),
-                    (min, max) => format!("an integer from {} to {}", PolicyValue::Number(min), PolicyValue::Number(max)),
-                }
+            fn expected(bounds: Bounds) -> PolicyType {
+                let (min, max) = bounds.unwrap_or((0, Self::MAX.number()));
+                PolicyType::Integer(min, max)
             }
         }
     )*};
@@ -233,8 +227,8 @@ impl Scalar for bool {
         if let PolicyValue::Flag(flag) = value { Some(*flag) } else { None }
     }
 
-    fn expected(_: Bounds) -> String {
-        "true or false".to_owned()
+    fn expected(_: Bounds) -> PolicyType {
+        PolicyType::Flag
     }
 }
 
@@ -258,9 +252,9 @@ impl Scalar for Money {
         within(digits.parse().ok()?, bounds.unwrap_or((0, AMOUNT_MAX.as_fen()))).map(Self::fen)
     }
 
-    fn expected(bounds: Bounds) -> String {
+    fn expected(bounds: Bounds) -> PolicyType {
         let (min, max) = bounds.unwrap_or((0, AMOUNT_MAX.as_fen()));
-        format!("yuan with two decimals, from \"{}\" to \"{}\"", Self::fen(min), Self::fen(max))
+        PolicyType::Amount(Self::fen(min), Self::fen(max))
     }
 }
 
@@ -278,9 +272,9 @@ impl Scalar for String {
         text.chars().all(|letter| letter == '\n' || !letter.is_control()).then_some(text)
     }
 
-    fn expected(bounds: Bounds) -> String {
+    fn expected(bounds: Bounds) -> PolicyType {
         let (min, max) = bounds.unwrap_or((0, CHARS_MAX));
-        format!("a text of {min} to {max} printable characters")
+        PolicyType::Text(min, max)
     }
 }
 
@@ -295,8 +289,8 @@ impl Scalar for BusinessDay {
         text_of(value)?.parse().ok()
     }
 
-    fn expected(_: Bounds) -> String {
-        "a date such as \"2026-10-01\"".to_owned()
+    fn expected(_: Bounds) -> PolicyType {
+        PolicyType::Date
     }
 }
 
@@ -311,8 +305,8 @@ impl<T: Scalar> Scalar for Option<T> {
         if text_of(value) == Some("none") { Some(None) } else { T::from_value(value, bounds).map(Some) }
     }
 
-    fn expected(bounds: Bounds) -> String {
-        format!("\"none\" or {}", T::expected(bounds))
+    fn expected(bounds: Bounds) -> PolicyType {
+        PolicyType::Optional(Box::new(T::expected(bounds)))
     }
 }
 
@@ -325,15 +319,15 @@ impl<T: Scalar> Scalar for Vec<T> {
 
     fn from_value(value: &PolicyValue, bounds: Bounds) -> Option<Self> {
         match value {
-            PolicyValue::List(items) if items.len() <= ITEMS_MAX => {
+            PolicyValue::List(items) if items.len() <= PolicyType::ITEMS_MAX => {
                 items.iter().map(|item| T::from_value(item, bounds)).collect()
             }
             _ => None,
         }
     }
 
-    fn expected(bounds: Bounds) -> String {
-        format!("a list of at most {ITEMS_MAX} values, each {}", T::expected(bounds))
+    fn expected(bounds: Bounds) -> PolicyType {
+        PolicyType::List(Box::new(T::expected(bounds)))
     }
 }
 
@@ -348,8 +342,8 @@ impl<T: Scalar, const N: usize> Scalar for [T; N] {
         Vec::<T>::from_value(value, bounds)?.try_into().ok()
     }
 
-    fn expected(bounds: Bounds) -> String {
-        format!("a list of {N} values, each {}", T::expected(bounds))
+    fn expected(bounds: Bounds) -> PolicyType {
+        PolicyType::Array(N, Box::new(T::expected(bounds)))
     }
 }
 

@@ -4,6 +4,8 @@ use std::fmt::{self, Write};
 
 use serde::{Deserialize, Serialize};
 
+use crate::base::money::Money;
+
 /// The value of one key. Amounts, dates and names are text. It is displayed as TOML.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PolicyValue {
@@ -57,6 +59,60 @@ impl fmt::Display for PolicyValue {
             // Every escape of JSON that `serde_json` writes is also one of TOML.
             Self::Text(text) => write!(f, "{}", serde_json::Value::from(text.as_str())),
             Self::List(items) => write!(f, "[{}]", items.iter().map(Self::to_string).collect::<Vec<_>>().join(", ")),
+        }
+    }
+}
+
+/// The valid values of a key. It is displayed as the words after "must be".
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PolicyType {
+    /// `true` or `false`.
+    Flag,
+    /// An integer from a minimum to a maximum.
+    Integer(i64, i64),
+    /// An amount from a minimum to a maximum.
+    Amount(Money, Money),
+    /// A text with a minimum and a maximum number of characters.
+    Text(i64, i64),
+    /// A business day.
+    Date,
+    /// One of these names.
+    Choice(&'static [&'static str]),
+    /// A custody account: its short name, holder, bank and number.
+    Account,
+    /// `"none"`, or a value of this type.
+    Optional(Box<PolicyType>),
+    /// At most [`PolicyType::ITEMS_MAX`] values of this type.
+    List(Box<PolicyType>),
+    /// Exactly this many values of this type.
+    Array(usize, Box<PolicyType>),
+}
+
+impl PolicyType {
+    /// Maximum of an integer without a declared range: the largest that every JSON reader represents exactly.
+    pub const NUMBER_MAX: i64 = (1 << 53) - 1;
+    /// Maximum length of a list.
+    pub const ITEMS_MAX: usize = 1_000;
+}
+
+impl fmt::Display for PolicyType {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Flag => f.write_str("true or false"),
+            Self::Integer(min, Self::NUMBER_MAX) => write!(f, "an integer from {}", PolicyValue::Number(*min)),
+            Self::Integer(min, max) => {
+                write!(f, "an integer from {} to {}", PolicyValue::Number(*min), PolicyValue::Number(*max))
+            }
+            Self::Amount(min, max) => write!(f, "yuan with two decimals, from \"{min}\" to \"{max}\""),
+            Self::Text(min, max) => write!(f, "a text of {min} to {max} printable characters"),
+            Self::Date => f.write_str("a date such as \"2026-10-01\""),
+            Self::Choice(names) => write!(f, "\"{}\"", names.join("\" or \"")),
+            Self::Account => f.write_str(
+                "a short name, the holder, the bank and the number, such as [\"icbc\", \"MPSS\", \"ICBC\", \"3602\"]",
+            ),
+            Self::Optional(value) => write!(f, "\"none\" or {value}"),
+            Self::List(item) => write!(f, "a list of at most {} values, each {item}", Self::ITEMS_MAX),
+            Self::Array(length, item) => write!(f, "a list of {length} values, each {item}"),
         }
     }
 }

@@ -53,11 +53,15 @@ macro_rules! quotas {
                 match self { $(Self::$name => policy.$key,)* }
             }
 
-            const fn subject_zh(self) -> &'static str {
+            /// Returns the Chinese name of the quantity that is limited.
+            #[must_use]
+            pub const fn subject_zh(self) -> &'static str {
                 match self { $(Self::$name => $zh,)* }
             }
 
-            pub(crate) const fn subject_en(self) -> &'static str {
+            /// Returns the English description of that quantity.
+            #[must_use]
+            pub const fn subject_en(self) -> &'static str {
                 match self { $(Self::$name => $en,)* }
             }
         }

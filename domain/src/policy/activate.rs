@@ -5,18 +5,26 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use crate::audit::record::{self, AuditOutcome, AuditRecord};
+use crate::base::encoding;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::compliance::{self, CompliancePolicy};
 use crate::fulfilment::bills::allowance;
 use crate::fulfilment::lottery::awards;
-use crate::policy::{AUDIT_SUBJECT, Policies, PolicyActivation, PolicySetting, ScheduledPolicy};
+use crate::policy::{AUDIT_SUBJECT, Policies, PolicyActivation, PolicyAuthors, PolicySetting, ScheduledPolicy};
 use crate::staff::{Permission, requests};
 use crate::state::State;
 use crate::{accounting, number_plan, sps, support};
 
 /// Maximum number of activations that are remembered.
 const HISTORY_MAX: usize = 256;
+/// Maximum size of the changes that are remembered besides those of the last activation, in bytes.
+const CHANGES_BYTES_MAX: usize = 256 << 10;
+
+/// Returns the maker and the checker of the command that is being applied.
+pub(super) fn authors(state: &State) -> PolicyAuthors {
+    PolicyAuthors { maker: state.entry.actor, checker: state.entry.approval.map(|(_, checker)| checker) }
+}
 
 /// Returns the policies that `settings` would give.
 ///
@@ -38,11 +46,12 @@ pub(super) fn activate(
     settings: &[PolicySetting],
     at: LogTime,
     is_national: bool,
+    authors: PolicyAuthors,
 ) -> Result<(), Refusal> {
     let (old, new) = (state.policies(), checked(state, settings)?);
     if new != old {
         install(state, new)?;
-        next_version(state, at, is_national, &old.compliance);
+        next_version(state, at, is_national, authors, &old);
     }
     Ok(())
 }
@@ -77,15 +86,21 @@ fn install(state: &mut State, mut new: Policies) -> Result<(), Refusal> {
 }
 
 /// Starts the next version, after any part of the policy has changed.
-pub(super) fn next_version(state: &mut State, at: LogTime, is_national: bool, old: &CompliancePolicy) {
-    let activation = PolicyActivation { version: state.policy_version() + 1, at, is_national };
+pub(super) fn next_version(state: &mut State, at: LogTime, is_national: bool, authors: PolicyAuthors, old: &Policies) {
+    let changes = Some(old.differences(&state.policies()));
+    let activation = PolicyActivation { version: state.policy_version() + 1, at, is_national, authors, changes };
     state.entry.digest.feed(&activation);
     let history = &mut Arc::make_mut(&mut state.policy_rows).history;
     if history.len() == HISTORY_MAX {
         history.remove(0);
     }
+    let mut bytes = Vec::new();
+    for row in history.iter_mut().rev() {
+        encoding::encode_onto(&row.changes, &mut bytes);
+        row.changes.take_if(|_| bytes.len() > CHANGES_BYTES_MAX);
+    }
     history.push(activation);
-    notify(state, old);
+    notify(state, &old.compliance);
 }
 
 /// Lets the rules that keep timers or derived values follow the new policy.
@@ -130,7 +145,7 @@ fn activate_scheduled(state: &mut State, row: ScheduledPolicy, earliest: LogTime
     let [before, after] = audit_values(state, &row.settings);
     let actor = if row.publication.is_some() { "province:00" } else { "node" };
     let record = AuditRecord { before, after, ..AuditRecord::new(Permission::PolicySet, actor).about(AUDIT_SUBJECT) };
-    match activate(state, &row.settings, row.active_from.max(earliest), row.publication.is_some()) {
+    match activate(state, &row.settings, row.active_from.max(earliest), row.publication.is_some(), row.authors) {
         Ok(()) => record::append(state, record, AuditOutcome::Done),
         Err(refusal) => {
             record::append(state, record, AuditOutcome::Refused(refusal.code()));

@@ -56,7 +56,7 @@ pub(crate) fn apply_policy(state: &mut State, command: &ApplyPolicy) -> Result<O
     if command.publish && !state.province.is_national() {
         return Err(Refusal::PolicyNotNational);
     }
-    if command.based_on.is_some_and(|version| version != state.policy_version()) {
+    if command.based_on.is_some_and(|version| state.policy_rows.is_outdated(version, settings)) {
         return Err(Refusal::PolicyOutdated);
     }
     if settings.is_empty() {
@@ -72,12 +72,13 @@ pub(crate) fn apply_policy(state: &mut State, command: &ApplyPolicy) -> Result<O
         return Err(Refusal::PolicyScheduleExceeded);
     }
     state.entry.digest.feed(command);
+    let authors = activate::authors(state);
     if command.publish {
         publish::publish(state, settings.clone(), active_from)?;
     } else if active_from > now {
-        Arc::make_mut(&mut state.policy_rows).schedule(active_from, settings.clone(), None, false);
+        Arc::make_mut(&mut state.policy_rows).schedule(active_from, settings.clone(), None, false, authors);
     } else {
-        activate::activate(state, settings, now, false)?;
+        activate::activate(state, settings, now, false, authors)?;
     }
     Ok(Outcome::Done)
 }

@@ -10,8 +10,12 @@ pub(crate) mod sections;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::keys::{KeyProblem, NationPolicy, Policies, PolicyKey, is_accounting_key, is_publishable_key};
-pub use crate::base::policy_value::{PolicySetting, PolicyValue};
+pub use self::keys::{
+    KeyFault, KeyProblem, NationPolicy, Policies, PolicyChange, PolicyKey, is_accounting_key, is_publishable_key,
+};
+use crate::base::ids::StaffName;
+pub use crate::base::policy_problem::Relation;
+pub use crate::base::policy_value::{PolicySetting, PolicyType, PolicyValue};
 use crate::base::quota::QuotaPolicy;
 use crate::base::time::LogTime;
 use crate::rails::policy::RailPolicy;
@@ -27,7 +31,7 @@ const AUDIT_SUBJECT: &str = "policy-file";
 pub struct ApplyPolicy {
     /// The new values.
     pub settings: Vec<PolicySetting>,
-    /// The version that the maker has edited. If it is given, it must still be the active one.
+    /// The version that the maker has edited. If it is given, no key of `settings` may have changed since.
     pub based_on: Option<u32>,
     /// The log time from which the values apply. They apply at once if it is `None` or has passed.
     pub active_from: Option<LogTime>,
@@ -74,10 +78,21 @@ pub struct ScheduledPolicy {
     pub publication: Option<LogTime>,
     /// Whether it is a publication that this province can decline, which all but the platform can.
     pub is_declinable: bool,
+    /// The users who have decided it.
+    pub authors: PolicyAuthors,
+}
+
+/// The users who have decided a change in this group. A publication that a province receives has none.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PolicyAuthors {
+    /// The user who requested it.
+    pub maker: Option<StaffName>,
+    /// The user who approved it.
+    pub checker: Option<StaffName>,
 }
 
 /// The activation of a version.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolicyActivation {
     /// The version.
     pub version: u32,
@@ -85,6 +100,10 @@ pub struct PolicyActivation {
     pub at: LogTime,
     /// Whether the national platform has published it.
     pub is_national: bool,
+    /// The users who have decided it.
+    pub authors: PolicyAuthors,
+    /// The keys that it changed; `None` once they are dropped to bound the size of the history.
+    pub changes: Option<Vec<PolicyChange>>,
 }
 
 /// Values that the national platform has published.
@@ -125,6 +144,7 @@ impl PolicyRows {
         settings: Vec<PolicySetting>,
         publication: Option<LogTime>,
         is_declinable: bool,
+        authors: PolicyAuthors,
     ) {
         self.last_scheduled += 1;
         self.scheduled.push(ScheduledPolicy {
@@ -133,8 +153,24 @@ impl PolicyRows {
             settings,
             publication,
             is_declinable,
+            authors,
         });
         self.scheduled.sort_by_key(|row| (row.active_from, row.number));
+    }
+
+    /// Returns the activations after `version`, oldest first, or `None` if the history does not begin that early.
+    #[must_use]
+    pub fn since(&self, version: u32) -> Option<&[PolicyActivation]> {
+        let oldest = self.history.first().map_or(1, |row| row.version - 1);
+        self.history.get(usize::try_from(version.checked_sub(oldest)?).ok()?..)
+    }
+
+    /// Returns `true` if a key of `settings` has changed after `version`, or if that is not known.
+    #[must_use]
+    pub fn is_outdated(&self, version: u32, settings: &[PolicySetting]) -> bool {
+        let is_named = |change: &PolicyChange| settings.iter().any(|setting| setting.key == change.key);
+        let conflicts = |row: &PolicyActivation| row.changes.as_ref().is_none_or(|all| all.iter().any(is_named));
+        self.since(version).is_none_or(|later| later.iter().any(conflicts))
     }
 
     /// Returns the log time at which the next scheduled change is due.

@@ -7,7 +7,9 @@ use crate::base::encoding;
 use crate::base::refusal::Refusal;
 use crate::base::time::LogTime;
 use crate::nation::{Subject, feed};
-use crate::policy::{PolicyPublication, PolicySetting, PolicyValue, SCHEDULED_MAX, activate, is_publishable_key};
+use crate::policy::{
+    PolicyAuthors, PolicyPublication, PolicySetting, PolicyValue, SCHEDULED_MAX, activate, is_publishable_key,
+};
 use crate::state::State;
 
 /// Maximum length of the list. It exceeds the number of scheduled changes by so much that the first two are active.
@@ -61,6 +63,7 @@ pub(crate) fn receive(state: &mut State, list: &[PolicyPublication]) {
     }
     let active = state.policies().keys();
     let changes = |new: &PolicySetting| active.iter().any(|old| old.key == new.key && !is_same(&old.value, &new.value));
+    let authors = if state.province.is_national() { activate::authors(state) } else { PolicyAuthors::default() };
     let rows = Arc::make_mut(&mut state.policy_rows);
     let after_notice = rows.nation.notice_end(now);
     let known = std::mem::replace(&mut rows.publications, list.clone());
@@ -70,7 +73,7 @@ pub(crate) fn receive(state: &mut State, list: &[PolicyPublication]) {
         // Values that are equal now could undo a later change of the province.
         let needs_notice = is_declinable && (row.active_from > now || row.settings.iter().any(changes));
         let active_from = row.active_from.max(if needs_notice { after_notice } else { now });
-        rows.schedule(active_from, row.settings, Some(row.id), is_declinable);
+        rows.schedule(active_from, row.settings, Some(row.id), is_declinable, authors);
     }
     activate::activate_due(state, now);
 }
@@ -86,6 +89,16 @@ impl State {
     /// declined or changed them, or they contradicted its other values.
     #[must_use]
     pub fn keys_unlike_publications(&self) -> Vec<String> {
+        self.published_keys(false)
+    }
+
+    /// Returns the keys whose active values are those that the national platform has published.
+    #[must_use]
+    pub fn keys_from_publications(&self) -> Vec<String> {
+        self.published_keys(true)
+    }
+
+    fn published_keys(&self, are_same: bool) -> Vec<String> {
         let rows = &self.policy_rows;
         let mut published = BTreeMap::new();
         for row in rows.publications.iter().filter(|row| row.active_from <= self.now) {
@@ -96,10 +109,10 @@ impl State {
         if published.is_empty() {
             return Vec::new();
         }
-        let differing = self.policies().keys().into_iter().filter(|own| {
+        let found = self.policies().keys().into_iter().filter(|own| {
             let value = published.get(&own.key).copied().flatten();
-            value.is_some_and(|value| !is_same(value, &own.value))
+            value.is_some_and(|value| is_same(value, &own.value) == are_same)
         });
-        differing.map(|own| own.key).collect()
+        found.map(|own| own.key).collect()
     }
 }

@@ -1,7 +1,5 @@
 //! The commands that replace one part of the policy. Like a change by file, each starts a new version of the whole.
 
-use std::sync::Arc;
-
 use crate::accounting::terms::{self, AccountingPolicy};
 use crate::accounts::policy::Policy;
 use crate::base::refusal::Refusal;
@@ -19,9 +17,11 @@ use crate::support::set_policy;
 macro_rules! parts {
     ($($name:ident($part:ty) => $rule:path;)*) => {$(
         pub(crate) fn $name(state: &mut State, new: &$part) -> Result<Outcome, Refusal> {
+            let old = state.policies();
             let outcome = $rule(state, new)?;
-            let (now, compliance) = (state.now, Arc::clone(&state.compliance.policy));
-            activate::next_version(state, now, false, &compliance);
+            let now = state.now;
+            let authors = activate::authors(state);
+            activate::next_version(state, now, false, authors, &old);
             Ok(outcome)
         }
     )*};

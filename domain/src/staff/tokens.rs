@@ -133,8 +133,14 @@ impl State {
 }
 
 impl StaffCommand for CreateToken {
-    fn case(&self, _: &State) -> Case {
+    fn case(&self, state: &State) -> Case {
         let Self { name, days, from, .. } = self;
+        let active = state.token(*name).and_then(|Token { created, .. }| match created.holder {
+            Holder::Channel { daily_cash_limit } => {
+                Some(json!({ "daily_limit": daily_cash_limit.to_string(), "from": created.from }))
+            }
+            Holder::Script { .. } | Holder::Monitor => None,
+        });
         match &self.holder {
             Holder::Script { maker, roles } => {
                 let roles: Vec<_> = roles.iter().map(|role| role.name()).collect();
@@ -142,6 +148,7 @@ impl StaffCommand for CreateToken {
                     .after(json!({ "days": days, "from": from, "roles": roles }))
             }
             Holder::Channel { daily_cash_limit } => Case::new(Permission::ChannelSet, name)
+                .before(active)
                 .after(json!({ "daily_limit": daily_cash_limit.to_string(), "days": days, "from": from })),
             // No role has this permission.
             Holder::Monitor => Case::new(Permission::UserRecover, name),

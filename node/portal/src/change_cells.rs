@@ -8,6 +8,7 @@ use mpss_pages::field_labels;
 use mpss_pages::labels::{label, province_name};
 use mpss_pages::lang::Lang;
 use mpss_pages::terms::term;
+use mpss_routing::plan_file::operator_name;
 
 /// Returns one fact of the identity check that a request relies on, in words.
 fn identity_check(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
@@ -25,7 +26,7 @@ fn numbering(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
     let name = |code: &str| code.parse().map_or(code, |province| province_name(lang, province)).to_owned();
     let item = |item: &str| match (change.field.as_str(), item.split(' ').collect::<Vec<_>>().as_slice()) {
         (_, ["and", rest, "more"]) => lang.t(format!("另有 {rest} 项"), item.to_owned()),
-        ("lines", [blocks, code, operator]) => format!("{blocks} {} ({})", name(code), operator.trim_matches('"')),
+        ("lines", [blocks, code, operator]) => format!("{blocks} {} ({})", name(code), operator_label(lang, operator)),
         ("kept_blocks", [block, code, count]) => {
             let home = name(code.trim_end_matches(':'));
             lang.t(format!("{block} {home}（{count} 户）"), format!("{block} {home} (subscribers: {count})"))
@@ -35,6 +36,32 @@ fn numbering(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
     };
     let list = |items: &str| items.split(", ").map(item).collect::<Vec<_>>().join(lang.t("、", ", "));
     [field_labels::label_in(lang, action, &change.field), list(&change.before), list(&change.after)].map(Cell::text)
+}
+
+/// Returns the name of an operator as an audit record spells it, such as `"ChinaTelecom"`.
+fn operator_label(lang: Lang, json: &str) -> &str {
+    serde_json::from_str(json).map_or(json, |operator| label(lang, operator_name(operator)))
+}
+
+/// Returns a change of the cluster, such as `add_learner 4 HOST:PORT URL`, in words.
+fn group_change(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
+    let (kind, target) = change.after.split_once(' ').unwrap_or((&change.after, ""));
+    let name = match kind {
+        _ if target.ends_with(": done") => lang.t("已执行", "Done"),
+        "add_learner" => lang.t("添加节点（编号与地址）", "Add a node (number and addresses)"),
+        "change_voters" => lang.t("今后参与投票的节点", "Voters from now on"),
+        "remove_learner" => lang.t("移除节点", "Remove node"),
+        "transfer_leadership" => lang.t("设为主节点", "Make leader"),
+        "drain" => lang.t("排空节点", "Drain node"),
+        "undrain" => lang.t("恢复节点服务", "Resume node"),
+        other => other,
+    };
+    [name, "", target.trim_end_matches(": done").trim_matches(['[', ']'])].map(Cell::text)
+}
+
+/// Returns `true` for the epoch of a number plan, which tells a person nothing.
+pub(crate) fn is_technical(action: &str, change: &ApprovalChange) -> bool {
+    action == Permission::PlanInstall.rule().name && change.field == "epoch"
 }
 
 fn import_label(lang: Lang, field: &str) -> &str {
@@ -62,6 +89,10 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
             | Permission::PasswordReset
             | Permission::PasswordUnlock,
         ) => identity_check(lang, change),
+        Some(Permission::UserRole) if change.field == "msisdn_changed" => {
+            [lang.t("更换本人手机号码", "Own phone number is replaced"), "", lang.t("是", "Yes")].map(Cell::text)
+        }
+        Some(Permission::GroupChange | Permission::LeaderTransfer) => group_change(lang, change),
         Some(Permission::PlanInstall | Permission::NumberPort) => numbering(lang, action, change),
         Some(Permission::ImportStart) => {
             [import_label(lang, &change.field), change.before.as_str(), change.after.as_str()].map(Cell::text)
@@ -70,7 +101,7 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
         Some(Permission::OrderRefund) if change.field == "amount" => {
             [&field_labels::label(lang, &change.field), &change.before, &change.after].map(Cell::text)
         }
-        _ => [&change.field, &change.before, &change.after].map(Cell::text),
+        _ => term(lang, change),
     }
 }
 
@@ -84,7 +115,7 @@ mod tests {
             let change = ApprovalChange { field: field.into(), before: String::new(), after: after.into() };
             cells(Lang::Chinese, "number_plan.install", &change).map(|cell| cell.plain_text())
         };
-        assert_eq!(shown("epoch", "44"), ["号段表版本", "", "44"]);
+        assert_eq!(shown("lines", "1330000-1330009 51 \"ChinaMobile\"")[2], "1330000-1330009 四川 (中国移动)");
         assert_eq!(shown("kept_blocks", "1898000 51: 44, and 11 more")[2], "1898000 四川（44 户）、另有 11 项");
         assert_eq!(shown("silent_provinces", "44, 51")[2], "广东、四川");
     }

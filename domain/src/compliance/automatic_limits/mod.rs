@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::Msisdn;
 use crate::base::named_enum::named_enum;
 use crate::base::packed_table::PackedTable;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 use crate::base::time::{BusinessDay, LogTime};
 
@@ -60,8 +60,16 @@ impl AutomaticLimitPolicy {
     #[must_use]
     pub fn problems(&self) -> Vec<PolicyProblem> {
         PolicyProblem::failed([
-            (self.grade_from.is_sorted_by(|one, next| one > next), "grade_from", "must descend"),
-            (self.grade_percent.is_sorted_by(|one, next| one >= next), "grade_percent", "must not ascend"),
+            (
+                self.grade_from.is_sorted_by(|one, next| one > next),
+                "grade_from",
+                Relation::Other("须从 A 级到 C 级逐级降低", "must descend"),
+            ),
+            (
+                self.grade_percent.is_sorted_by(|one, next| one >= next),
+                "grade_percent",
+                Relation::Other("较低等级的比例不能高于较高等级", "must not ascend"),
+            ),
         ])
     }
 

@@ -2,7 +2,7 @@
 
 use crate::accounting::fees::{FeeRule, RefundFee};
 use crate::base::money::Money;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 use crate::products::Application;
 
@@ -102,7 +102,7 @@ impl DisclosurePolicy {
             (&fees.ticketing, "fees.ticketing.max"),
         ];
         PolicyProblem::failed(
-            all.map(|(fee, key)| (fee.max.is_none_or(|max| max >= fee.min), key, "must not be below min")),
+            all.map(|(fee, key)| (fee.max.is_none_or(|max| max >= fee.min), key, Relation::NotBelow("min"))),
         )
     }
 }

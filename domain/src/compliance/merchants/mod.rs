@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{OrderId, SpId, WorkOrderId};
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -109,9 +109,21 @@ impl MerchantPolicy {
         let [rare, normal, often] = self.reviews.interval_days;
         let has_letters = self.prohibited_words.iter().all(|word| word.chars().any(char::is_alphanumeric));
         PolicyProblem::failed([
-            (has_letters, "prohibited_words", "must have a letter or a digit in every word"),
-            (rare >= normal && normal >= often, "reviews.interval_days", "must not be longer for a riskier grade"),
-            (a >= b && b >= c, "limits.daily_max", "must not give a riskier grade a higher limit"),
+            (
+                has_letters,
+                "prohibited_words",
+                Relation::Other("每个词须至少包含一个文字或数字", "must have a letter or a digit in every word"),
+            ),
+            (
+                rare >= normal && normal >= often,
+                "reviews.interval_days",
+                Relation::Other("风险较高的等级，间隔不能更长", "must not be longer for a riskier grade"),
+            ),
+            (
+                a >= b && b >= c,
+                "limits.daily_max",
+                Relation::Other("风险较高的等级，限额不能更高", "must not give a riskier grade a higher limit"),
+            ),
         ])
     }
 }

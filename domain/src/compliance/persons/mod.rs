@@ -27,7 +27,7 @@ use crate::base::ids::{AccountId, CustomerCode, EffectId, Msisdn, StaffName};
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
 use crate::base::packed_table::PackedTable;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -97,14 +97,18 @@ impl PersonPolicy {
     pub fn problems(&self) -> Vec<PolicyProblem> {
         let spending = &self.spending;
         PolicyProblem::failed([
-            (self.starting_tier != Tier::Full, "starting_tier", "must be anonymous or basic"),
-            (self.basic_sources <= self.full_sources, "full_sources", "must not be below basic_sources"),
+            (
+                self.starting_tier != Tier::Full,
+                "starting_tier",
+                Relation::Other("未经核验的用户不能定为完全实名", "must be anonymous or basic"),
+            ),
+            (self.basic_sources <= self.full_sources, "full_sources", Relation::NotBelow("basic_sources")),
             (
                 spending.anonymous_total <= spending.basic_yearly,
                 "spending.basic_yearly",
-                "must not be below anonymous_total",
+                Relation::NotBelow("anonymous_total"),
             ),
-            (spending.basic_yearly <= spending.full_yearly, "spending.full_yearly", "must not be below basic_yearly"),
+            (spending.basic_yearly <= spending.full_yearly, "spending.full_yearly", Relation::NotBelow("basic_yearly")),
         ])
     }
 }

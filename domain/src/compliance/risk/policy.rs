@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::base::money::Money;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -46,8 +46,12 @@ impl RiskPolicy {
     pub fn problems(&self) -> Vec<PolicyProblem> {
         let (spike, fake) = (&self.merchant_spike, &self.fake_trade);
         PolicyProblem::failed([
-            (spike.history_days <= spike.average_days, "merchant_spike.history_days", "must not exceed average_days"),
-            (fake.buyers < fake.orders, "fake_trade.buyers", "must be below orders"),
+            (
+                spike.history_days <= spike.average_days,
+                "merchant_spike.history_days",
+                Relation::NotAbove("average_days"),
+            ),
+            (fake.buyers < fake.orders, "fake_trade.buyers", Relation::Below("orders")),
         ])
     }
 }

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::ids::{AccountId, Msisdn, OrderId, PaymentId, ProductId, SpId, TerminalId};
 use crate::base::money::Money;
 use crate::base::order_reference::OrderReference;
-use crate::base::policy_problem::PolicyProblem;
+use crate::base::policy_problem::{PolicyProblem, Relation};
 use crate::base::policy_section::policy_section;
 use crate::base::table::Table;
 use crate::base::time::{BusinessDay, LogTime};
@@ -59,7 +59,7 @@ impl TillPolicy {
         PolicyProblem::failed([(
             self.password_free_per_payment <= self.password_free_daily,
             "password_free_per_payment",
-            "must not be above password_free_daily",
+            Relation::NotAbove("password_free_daily"),
         )])
     }
 }

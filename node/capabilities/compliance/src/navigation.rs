@@ -1,19 +1,25 @@
 //! The links in the console's sidebar.
 
-use mpss_domain::staff::Permission::{BlocklistRead, BooksRead, RegulatorReportRead, RiskCaseHandle, RiskCaseRead};
+use mpss_domain::staff::Permission::{BlocklistRead, RegulatorReportRead, RiskCaseHandle, RiskCaseRead};
 use mpss_pages::navigation::Audience::StaffWith;
 use mpss_pages::navigation::{Link, Section};
 use mpss_pages::routes::{
-    BACKTESTS, BLOCKLIST, COMPLIANCE, POLICY_FILE, REGULATOR_REPORTS, RISK_CASES, RISK_RULES, SERVICE_AGREEMENTS,
+    BACKTESTS, BLOCKLIST, COMPLIANCE, REGULATOR_REPORTS, RISK_CASES, RISK_RULES, SERVICE_AGREEMENTS,
 };
 
 pub(crate) const LINKS: &[Link] = &[
-    Link::new(Section::Start, COMPLIANCE, StaffWith(RiskCaseHandle), "shield", "合规工作台", "Compliance overview"),
+    Link::new(
+        Section::Compliance,
+        COMPLIANCE,
+        StaffWith(RiskCaseHandle),
+        "shield",
+        "合规工作台",
+        "Compliance overview",
+    ),
     Link::new(Section::Compliance, RISK_CASES, StaffWith(RiskCaseRead), "alarm", "风险事件", "Risk cases"),
     Link::new(Section::Compliance, RISK_RULES, StaffWith(RiskCaseRead), "chart", "监测规则", "Monitoring rules"),
     Link::new(Section::Compliance, BACKTESTS, StaffWith(RiskCaseRead), "back", "规则回测", "Backtests"),
     Link::new(Section::Compliance, BLOCKLIST, StaffWith(BlocklistRead), "cross", "黑名单", "Blocklist"),
-    Link::new(Section::Compliance, POLICY_FILE, StaffWith(BooksRead), "sliders", "策略文件", "Policy file"),
     Link::new(
         Section::Compliance,
         REGULATOR_REPORTS,

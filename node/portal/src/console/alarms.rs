@@ -10,6 +10,8 @@ use mpss_pages::lang::Lang;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::ALARMS;
 
+use super::subjects;
+
 /// The tabs: state, value of `tab` in the query, Chinese and English label.
 const TABS: [(AlarmState, &str, &str, &str); 3] = [
     (AlarmState::Open, "open", "未确认", "Open"),
@@ -47,6 +49,13 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let (state, ..) = TABS.into_iter().find(|(_, tab, ..)| *tab == request.query.get("tab")).unwrap_or(TABS[0]);
     let mut page = PageBuilder::named(request, ALARMS);
     page.live();
+    if let Some(form) = request.row_action("test_alarms", ALARMS, &[]) {
+        let hint = request.t(
+            "用于确认值班渠道能收到告警，约一分钟后自动清除。",
+            "It shows whether alarms reach the people on call, and clears itself after a minute.",
+        );
+        page.form(form.collapsed(request.t("发送测试告警", "Send a test alarm"), hint));
+    }
     if !all.silent_nodes.is_empty() {
         let nodes = numbers(&all.silent_nodes);
         page.warning(&request.t(
@@ -80,15 +89,16 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             }
             (None, None) => may_acknowledge.then(|| page.actions(&[acknowledgement_form(request, alarm)])),
         };
-        let title = Cell::text(request.t(&alarm.title_zh, &alarm.title)).caption(&alarm.name);
+        let title = Cell::text(request.t(&alarm.title_zh, &alarm.title));
+        // The node describes an alarm only in English, so a Chinese page has its effect instead.
+        let impact =
+            AlarmCode::from_name(&alarm.name).and_then(runbook::chinese).map(|text| text.impact.replace('`', ""));
+        let description = if alarm.description == alarm.object { "" } else { alarm.description.as_str() };
+        let title = title.caption(request.t(impact.as_deref().unwrap_or_default(), description));
         let cells = [
             severity_badge(request.lang, alarm.severity),
             title.link(format!("{}/{}", runbook::PATH, alarm.name)),
-            Cell::text(&alarm.object).caption(if alarm.description == alarm.object {
-                ""
-            } else {
-                alarm.description.as_str()
-            }),
+            Cell::with_code(subjects::name(request, &alarm.object)),
             Cell::time(alarm.since),
             Cell::count(alarm.count).caption(if alarm.flapping { request.t("频繁闪断", "flapping") } else { "" }),
             Cell::text(numbers(&alarm.nodes)),
@@ -129,9 +139,9 @@ pub(super) async fn show_runbook(request: PageRequest) -> PageResult {
     let found = code.and_then(|code| Some((code.rule(), request.t(runbook::chinese(code), runbook::english(code))?)));
     let Some((rule, text)) = found else { return Ok(request.not_found()) };
     let mut page = PageBuilder::new(&request, request.t(rule.zh, rule.en), &format!("{}/{}", runbook::PATH, rule.name));
-    let plain = |text: &str| Cell::text(text.replace('`', ""));
+    let plain = |text: &str| Cell::with_code(text);
     page.facts(vec![
-        (request.t("名称", "Name"), Cell::text(rule.name)),
+        (request.t("告警代码", "Name"), Cell::with_code(format!("`{}`", rule.name))),
         (request.t("级别", "Severity"), severity_badge(request.lang, rule.severity)),
         (request.t("触发条件", "Raised when"), plain(text.condition)),
     ]);
@@ -142,6 +152,17 @@ pub(super) async fn show_runbook(request: PageRequest) -> PageResult {
     ] {
         page.heading(heading);
         page.list(vec![(plain(text), Cell::default())]);
+    }
+    if request.can(Permission::AlarmRead)
+        && let Ok(all) = Box::pin(request.api().call(endpoints::alarms())).await
+    {
+        let raised = all.alarms.iter().filter(|alarm| alarm.name == rule.name && alarm.state != AlarmState::Cleared);
+        let rows = raised.map(|alarm| {
+            let line = format!("`{}`", format!("{}: {}", alarm.object, alarm.description).replace('`', ""));
+            [Cell::with_code(subjects::name(&request, &alarm.object)), Cell::time(alarm.since), Cell::with_code(line)]
+        });
+        let table = Table::new(request.t(["对象", "开始时间", "节点日志原文"], ["Object", "Since", "The node's log"]));
+        page.section(request.t("当前告警", "Raised now"), table.with_rows(rows));
     }
     page.links(vec![Cell::text(request.t("全部告警", "All alarms")).link(ALARMS)]);
     Ok(page.render(None))

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use mpss_accounting::pages::agreements;
 use mpss_api::ApiProblem;
-use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditChanges, LastChange, encoded, endpoints};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table};
@@ -13,10 +12,9 @@ use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{AUDIT, CHANGES};
-use mpss_pages::terms;
-use serde_json::Value;
 
 use super::audit::{Record, action_title};
+use super::subjects;
 use crate::change_cells;
 
 /// Returns the changes, with `latest` from all pages.
@@ -112,21 +110,20 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if kind.is_empty() || object.is_empty() {
         let mut page = console.page(lang.t("变更记录", "History"), CHANGES);
         page.empty_state(lang.t(
-            "未指定对象。请在商户、商品、人员、令牌或策略页面点击“最近变更”。",
-            "No object is selected. Follow “Last change” on the page of a merchant, product, user, token or policy.",
+            "未指定对象。请在商户、商品、人员或令牌页面点击“最近变更”。",
+            "No object is selected. Follow “Last change” on the page of a merchant, product, user or token.",
         ));
         page.links(vec![Cell::text(lang.t("审计日志", "Audit log")).link(AUDIT)]);
         return Ok(page.render(None));
     }
-    let mut page = console.page(&format!("{} · {object}", lang.t("变更记录", "History")), CHANGES);
+    let name = if ["user", "token"].contains(&kind) {
+        object.to_owned()
+    } else {
+        subjects::name(&request, object).replace('`', "")
+    };
+    let mut page = console.page(&format!("{} · {name}", lang.t("变更记录", "History")), CHANGES);
     let Some(changes) = read(&mut page, kind, Some(object)).await else { return Ok(page.render(None)) };
     let records: Vec<Record> = changes.lines.iter().filter_map(|line| serde_json::from_str(line).ok()).collect();
-    if kind == "policy" {
-        let states = records.iter().flat_map(|record| [&record.before, &record.after]);
-        let versions: BTreeMap<u64, Value> =
-            states.filter_map(|policy| Some((policy["version"].as_u64()?, policy.clone()))).collect();
-        terms::add_comparison(&mut page, &Vec::from_iter(versions), &["kind", "object"]);
-    }
     if records.is_empty() {
         page.empty_state(lang.t("审计日志中没有该对象的变更。", "The audit log has no changes of this object."));
     }
@@ -147,7 +144,10 @@ fn add_record(console: &Console<'_>, page: &mut PageBuilder<'_>, record: &Record
         (lang.t("事由", "Reason"), Cell::maybe(record.reason.as_ref())),
     ]);
     let is_agreement = record.action == Permission::AgreementSet.rule().name;
-    let rows = ApprovalChange::between([&record.before, &record.after]).into_iter().map(|change| {
+    let rows = record.changes(console.request).into_iter().map(|(change, declared)| {
+        if let Some(cells) = declared {
+            return cells;
+        }
         if !is_agreement {
             return change_cells::cells(lang, &record.action, &change);
         }
@@ -155,7 +155,7 @@ fn add_record(console: &Console<'_>, page: &mut PageBuilder<'_>, record: &Record
             [&change.before, &change.after].map(|text| agreements::value(console, &change.field, text));
         [agreements::name(console, &change.field), before, after]
     });
-    let headings = [lang.t("字段", "Field"), lang.t("变更前", "Before"), lang.t("变更后", "After")];
+    let headings = [lang.t("项目", "Item"), lang.t("变更前", "Before"), lang.t("变更后", "After")];
     let table = Table::new(headings).side_by_side().with_rows(rows);
     if !table.is_empty() {
         page.table(table);

@@ -11,10 +11,11 @@ use mpss_pages::labels::role_name;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{AUDIT, KEYS, MERCHANTS, TOKENS, USERS};
-use mpss_values::{Input, UserStatus};
+use mpss_values::UserStatus;
 
 use super::changes::{self, LastChanges};
-use super::health;
+use super::tasks::role_summary;
+use super::{health, subjects};
 
 fn role_names(lang: Lang, names: &[impl ToString]) -> String {
     let held = Role::ALL.into_iter().filter(|role| names.iter().any(|name| name.to_string() == role.name()));
@@ -31,36 +32,14 @@ async fn all_users(request: &PageRequest) -> Result<Vec<UserInfo>, ErrorPage> {
     request.or_error_page(request.api().all_pages(endpoints::users(), |page| (page.users, page.next_cursor)).await)
 }
 
-/// Returns the title and URL of the form that changes the roles, filled with the current ones.
-fn roles_form(user: &UserInfo, request: &PageRequest, back: &str) -> Option<(&'static str, String)> {
-    let grant = &user.grant;
-    let roles = Vec::from_iter(user.grant.roles.iter().map(Input::as_str)).join(",");
-    let current = [
-        ("id", user.name.as_str()),
-        ("roles", roles.as_str()),
-        ("sp_id", grant.sp_id.as_deref().unwrap_or_default()),
-        ("corporate_id", grant.corporate_id.as_deref().unwrap_or_default()),
-        ("company_account", grant.company_account.as_deref().unwrap_or_default()),
-        ("msisdn", grant.msisdn.as_deref().unwrap_or_default()),
-    ];
-    request.operation_link("set_roles", back, &current)
-}
-
-/// Returns the forms that invite the user again and suspend the user.
-fn actions(user: &UserInfo, request: &PageRequest, back: &str) -> Vec<Form> {
-    let id = [("id", user.name.as_str())];
-    let invite = request.row_action("invite_user", back, &id).map(|form| {
-        let consequence = request.t(
-            "复核通过后，该人员的密码、会话和令牌全部失效，须重新激活。",
-            "On approval, the user's password, sessions and tokens are revoked, and the user must enrol again.",
-        );
-        form.confirm(request.t("重新邀请", "Invite again"), consequence)
-    });
-    let suspend = request.row_action("suspend_user", back, &id).map(|form| {
-        let consequence = request.t("该人员的会话和令牌立即失效。", "The user's sessions and tokens end immediately.");
-        form.confirm(request.t("停用", "Suspend"), consequence)
-    });
-    invite.into_iter().chain(suspend.filter(|_| user.status != UserStatus::Suspended)).collect()
+/// Returns the button that suspends an active user.
+fn suspension(user: &UserInfo, request: &PageRequest, back: &str) -> Option<Form> {
+    let form = request.row_action("suspend_user", back, &[("id", user.name.as_str())])?;
+    let consequence = request.t(
+        "该人员的会话和令牌立即失效。停用运维人员或安全管理员须经复核。",
+        "The user's sessions and tokens end immediately. Suspending an operator or a security officer needs a checker.",
+    );
+    (user.status != UserStatus::Suspended).then(|| form.confirm(request.t("停用", "Suspend"), consequence))
 }
 
 /// Returns the company account. That of a built-in user is a random placeholder, which is not shown.
@@ -70,9 +49,24 @@ fn company_account(user: &UserInfo, lang: Lang) -> &str {
 }
 
 /// Returns the merchant or corporate customer of an external user.
-fn employer(user: &UserInfo) -> Cell {
-    let merchant = user.grant.sp_id.as_deref().map(|sp| name_link(MERCHANTS, sp));
-    merchant.or_else(|| user.grant.corporate_id.as_deref().map(Cell::text)).unwrap_or_default()
+fn employer(request: &PageRequest, user: &UserInfo) -> Cell {
+    let name = |id: &str| Cell::text(subjects::name(request, id));
+    let merchant = user.grant.sp_id.as_deref().map(|sp| name(sp).link(format!("{MERCHANTS}/{}", encoded(sp))));
+    merchant.or_else(|| user.grant.corporate_id.as_deref().map(name)).unwrap_or_default()
+}
+
+/// Returns the name of a key in the settings.
+fn key_name(lang: Lang, name: &str) -> String {
+    let (zh, en) = match name {
+        "disk" => ("磁盘加密", "Disk encryption"),
+        "password" => ("支付密码摘要", "Password hashing"),
+        "password_encryption" => ("支付密码传输", "Password encryption"),
+        "portal" => ("网页会话", "Web sessions"),
+        "tickets" => ("票券签名", "Tickets"),
+        "vault" => ("卡密与敏感数据", "Vault"),
+        system => return subjects::system_name(lang, system),
+    };
+    lang.t(zh, en).to_owned()
 }
 
 async fn all_tokens(request: &PageRequest) -> Result<Vec<Token>, ErrorPage> {
@@ -118,7 +112,7 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
     let mut users = all_users(&request).await?;
     users.retain(|user| request.matches_search(&[&user.name, &role_names(request.lang, &user.grant.roles)]));
     let mut page = PageBuilder::named(&request, USERS);
-    page.operation_buttons(&["add_user"], &[]);
+    page.operation_buttons(&["add_user", "add_merchant_user", "add_company_user"], &[]);
     page.form(Form::search(&request, USERS, request.t("用户名或角色", "User name or role")));
     let last = LastChanges::read(&mut page, "user").await;
     let headings = [
@@ -130,14 +124,13 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
         request.t("操作", "Actions"),
     ];
     let table = page.listing(last.table(request.lang, headings), users, |user: UserInfo| {
-        let change = roles_form(&user, &request, USERS).map(|(_, link)| link);
         let cells = [
             name_link(USERS, &user.name).caption(company_account(&user, request.lang)),
             Cell::count(user.staff_number),
-            Cell::text(role_names(request.lang, &user.grant.roles)).link_if(change),
-            employer(&user),
+            Cell::text(role_names(request.lang, &user.grant.roles)),
+            employer(&request, &user),
             user.status.badge(request.lang),
-            page.actions(&actions(&user, &request, USERS)),
+            page.actions(suspension(&user, &request, USERS).as_slice()),
         ];
         last.row(&user.name, cells)
     });
@@ -151,9 +144,7 @@ pub(super) async fn user(request: PageRequest) -> PageResult {
     let Some(user) = found else { return Ok(request.not_found()) };
     let (lang, path) = (request.lang, format!("{USERS}/{}", encoded(&user.name)));
     let mut page = PageBuilder::new(&request, &format!("{} · {}", lang.t("人员", "User"), user.name), &path);
-    if let Some((title, link)) = roles_form(&user, &request, &path) {
-        page.button(title, link);
-    }
+    page.operation_buttons(&["set_roles", "invite_user"], &[("id", user.name.as_str())]);
     if request.can(Permission::AuditRead) {
         page.quiet_button(lang.t("操作记录", "Activity"), format!("{AUDIT}?user={}", encoded(&user.name)));
     }
@@ -161,16 +152,22 @@ pub(super) async fn user(request: PageRequest) -> PageResult {
         (lang.t("状态", "Status"), user.status.badge(lang)),
         (lang.t("工号", "Staff number"), Cell::text(user.staff_number)),
         (lang.t("角色", "Roles"), Cell::text(role_names(lang, &user.grant.roles))),
-        (lang.t("所属单位", "Organization"), employer(&user)),
+        (lang.t("所属单位", "Organization"), employer(&request, &user)),
         (lang.t("企业账号", "Company account"), Cell::text(company_account(&user, lang))),
         (lang.t("手机号码", "Phone number"), Cell::maybe(user.grant.msisdn.as_deref())),
     ]);
     changes::add_last(&mut page, "user", &user.name).await;
-    page.button_row(|page| {
-        for form in actions(&user, &request, &path) {
-            page.form(form);
-        }
-    });
+    if let Some(form) = suspension(&user, &request, &path) {
+        page.form(form);
+    } else if request.can(Permission::UserFactor) {
+        page.hint(lang.t("如需恢复该人员，请点击“重置登录”。", "To lift the suspension, reset the sign-in."));
+    }
+    page.heading(lang.t("角色与职责", "Roles and duties"));
+    let held = Role::ALL.into_iter().filter(|role| user.grant.roles.iter().any(|name| name.as_str() == role.name()));
+    page.list(
+        held.map(|role| (Cell::text(role_name(lang, role)).caption(role_summary(lang, role)), Cell::default()))
+            .collect(),
+    );
     let mut tokens = all_tokens(&request).await?;
     tokens.retain(|token| token.maker.as_ref() == Some(&user.name));
     page.heading(lang.t("令牌", "Tokens"));
@@ -182,7 +179,7 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
     let mut tokens = all_tokens(&request).await?;
     tokens.retain(|token| request.matches_search(&[&token.name, token.maker.as_deref().unwrap_or_default()]));
     let mut page = PageBuilder::named(&request, TOKENS);
-    page.operation_buttons(&["create_token", "set_channel"], &[]);
+    page.operation_buttons(&["add_channel", "create_token"], &[]);
     page.form(Form::search(&request, TOKENS, request.t("名称或持有方", "Name or holder")));
     let last = LastChanges::read(&mut page, "token").await;
     add_tokens(&mut page, tokens, &last);
@@ -210,8 +207,8 @@ pub(super) async fn token(request: PageRequest) -> PageResult {
     let (lang, path) = (request.lang, format!("{TOKENS}/{}", encoded(&token.name)));
     let kind = if token.maker.is_some() { lang.t("令牌", "Token") } else { lang.t("渠道", "Channel") };
     let mut page = PageBuilder::new(&request, &format!("{kind} · {}", token.name), &path);
-    if token.maker.is_none() {
-        page.operation_buttons(&["set_channel"], &[("id", token.name.as_str())]);
+    if token.daily_limit.is_some() {
+        page.operation_buttons(&["set_channel", "renew_channel"], &[("id", token.name.as_str())]);
     }
     page.facts(token_headings(lang).into_iter().zip(token_cells(&token, lang)).collect());
     changes::add_last(&mut page, "token", &token.name).await;
@@ -258,7 +255,7 @@ pub(super) async fn keys(request: PageRequest) -> PageResult {
     }
     let mut table = Table::new([
         request.t("密钥", "Key"),
-        request.t("版本", "Version"),
+        request.t("编号", "Number"),
         request.t("指纹", "Fingerprint"),
         request.t("状态", "Status"),
         request.t("所在节点", "On nodes"),
@@ -268,7 +265,7 @@ pub(super) async fn keys(request: PageRequest) -> PageResult {
         let numbers: Vec<_> = nodes.iter().map(|(node, _)| node.to_string()).collect();
         let since_ms = nodes.iter().map(|(_, started_at_ms)| *started_at_ms).min().filter(|ms| *ms > 0);
         table.row([
-            Cell::text(name),
+            Cell::text(key_name(request.lang, &name)),
             Cell::count(version),
             Cell::text(fingerprint),
             Cell::status(request.lang, if is_in_use { "in_use" } else { "accepted" }),
@@ -278,9 +275,9 @@ pub(super) async fn keys(request: PageRequest) -> PageResult {
     }
     page.heading(request.t("密钥", "Keys"));
     page.table_or(table, request.t("未配置密钥。", "No keys are configured."));
-    page.hint(request.t(
-        "节点在启动时加载密钥；仅部分节点持有的版本高亮显示。私钥不离开节点，因此轮换密钥和续期证书须在节点上执行 mpss keys 和 mpss ca。",
-        "A node loads its keys when it starts; a version that only some nodes have is highlighted. Private keys never leave a node, so rotate keys and renew certificates there, with mpss keys and mpss ca.",
-    ));
+    page.list(vec![(Cell::with_code(request.t(
+        "节点在启动时加载密钥，仅部分节点持有的密钥高亮显示。私钥不离开节点，因此须在节点上轮换密钥（`mpss secrets rotate`）和续期证书（`mpss ca`）。",
+        "A node loads its keys when it starts; a key that only some nodes have is highlighted. Private keys never leave a node, so rotate keys (`mpss secrets rotate`) and renew certificates (`mpss ca`) there.",
+    )), Cell::default())]);
     Ok(page.render(None))
 }

@@ -117,17 +117,8 @@ pub(super) fn add_attention(page: &mut PageBuilder<'_>, nation: &NationStatus) {
 pub(super) fn add_table(page: &mut PageBuilder<'_>, nation: &NationStatus) {
     let request = page.request;
     let table = Table::new(request.t(
-        ["省份", "状态", "在线节点", "最严重告警", "软件版本", "数据版本", "号段表版本", "最近轧账日"],
-        [
-            "Province",
-            "Condition",
-            "Nodes up",
-            "Worst alarm",
-            "Release",
-            "Publication",
-            "Number plan",
-            "Last certified day",
-        ],
+        ["省份", "状态", "在线节点", "最严重告警", "软件版本", "全国数据", "最近轧账日"],
+        ["Province", "Condition", "Nodes up", "Worst alarm", "Release", "National data", "Last certified day"],
     ));
     let rows = worst_first(nation).into_iter().map(|group| {
         [
@@ -140,8 +131,10 @@ pub(super) fn add_table(page: &mut PageBuilder<'_>, nation: &NationStatus) {
             },
             Cell::text(alarm_title(request, group).unwrap_or_default()),
             Cell::text(&group.release),
-            Cell::text(group.publication).caption(departures(request, nation, group).join(" · ")),
-            Cell::text(group.plan_epoch),
+            match departures(request, nation, group).join(" · ") {
+                departures if departures.is_empty() => Cell::text(request.t("已同步", "Up to date")),
+                departures => Cell::text(departures).highlighted(true),
+            },
             group.certified_day.as_ref().map(Cell::text).unwrap_or_default(),
         ]
     });

@@ -21,7 +21,6 @@ const EXPIRY_WARNING_DAYS: i64 = 7;
 #[derive(Deserialize)]
 pub(super) struct Group {
     pub(super) leader: Option<u64>,
-    pub(super) term: u64,
     pub(super) unused_number: u64,
     pub(super) replicas: Vec<Replica>,
 }
@@ -36,7 +35,6 @@ pub(super) struct Replica {
     replicated: Option<u64>,
     lag: Option<u64>,
     health: ReplicaCondition,
-    pub(super) newest_state_version: Option<u16>,
     /// The replica's own report; `None` if it did not respond.
     #[serde(skip)]
     pub(super) report: Option<StorageResponse>,
@@ -117,7 +115,12 @@ impl Group {
         ];
         Table::new(headings).with_rows(all.into_iter().map(|(node, certificate)| {
             [
-                Cell::text(&certificate.name),
+                Cell::text(match certificate.name.as_str() {
+                    "node" => lang.t("节点证书", "Node"),
+                    "province" => lang.t("省级 CA 证书", "Province's CA"),
+                    "root" => lang.t("全国根证书", "National root"),
+                    other => other,
+                }),
                 Cell::count(node),
                 Cell::time(mpss_domain::LogTime(certificate.valid_from_ms)),
                 Cell::time(mpss_domain::LogTime(certificate.expires_at_ms)),

@@ -8,7 +8,7 @@ use mpss_client::support::subscriber_view::{
     SubscriberPurchases,
 };
 use mpss_client::support::why::{Explanation, explain_order};
-use mpss_compliance::pages::{decision_facts, subscriber_sections};
+use mpss_compliance::pages::{deciding_rule, subscriber_sections};
 use mpss_corporate::pages::staff::coverage;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Msisdn};
@@ -23,11 +23,18 @@ use mpss_pages::routes::{HELP, ORDERS, SUBSCRIBERS};
 use mpss_support::pages::{recovery, work_orders};
 use mpss_values::{AccountStatus, FreezeOrigin, Language, OrderStatus, SmsStatus, Yuan};
 
+use super::{account, former_owners, transactions};
+
 /// Age up to which the newest failed purchase is shown at the top, in ms.
 const RECENT_MS: u64 = 3 * 86_400_000;
 
 pub(crate) fn pages() -> Vec<Page> {
-    vec![Page::at("/service/subscribers/{id}").get(show)]
+    vec![
+        Page::at("/service/subscribers/{id}").get(show),
+        Page::at("/service/subscribers/{id}/rejections").get(show_rejections),
+        Page::at("/service/subscribers/{id}/former-owners").get(former_owners::show),
+        Page::at("/service/accounts/{id}").get(account::show),
+    ]
 }
 
 async fn show(request: PageRequest) -> PageResult {
@@ -51,7 +58,18 @@ async fn show(request: PageRequest) -> PageResult {
     let everywhere = has_home_answered && request.can(Permission::LossReport);
     let purchases = Box::pin(read_purchases(&request, &number, everywhere)).await;
 
+    let recovery = match &overview {
+        Ok(overview) => {
+            add_buttons(&mut page, overview, &number);
+            Some(Box::pin(api.call(mpss_client::support::recovery::recovery(&number))).await)
+        }
+        Err(_) => None,
+    };
+    former_owners::add_button(&mut page, msisdn);
     recovery::add_caller_status(&mut page, msisdn);
+    if let Some(Ok(status)) = &recovery {
+        recovery::add_tasks(&mut page, msisdn, status);
+    }
     page.heading(request.t("当前状况", "Right now"));
     match &overview {
         Ok(overview) => add_problems(&mut page, overview, amount),
@@ -76,10 +94,12 @@ async fn show(request: PageRequest) -> PageResult {
         add_last_failure(&mut page, &found.purchases, &rejections.map(|all| all.rejections).unwrap_or_default());
     }
     if let Ok(overview) = &overview {
-        page.operation_buttons(&["list_rejections", "get_prizes", "list_sms"], &[("msisdn", &number)]);
         add_accounts(&mut page, overview, &number);
         Box::pin(subscriber_sections(&mut page, &number)).await;
-        Box::pin(recovery::subscriber_section(&request, &mut page, &number)).await;
+        Box::pin(transactions::add_prizes(&mut page, &number)).await;
+    }
+    if let Some(status) = &recovery {
+        recovery::add_status(&mut page, status);
     }
     if has_home_answered {
         Box::pin(coverage::subscriber_section(&request, &mut page, &number)).await;
@@ -94,6 +114,17 @@ async fn show(request: PageRequest) -> PageResult {
         add_sms(&mut page, &overview.sms);
     }
     Ok(page.render(problem.as_ref()))
+}
+
+/// Adds the buttons that lead to the statement of the default account, and to the rejected purchases.
+fn add_buttons(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, number: &str) {
+    let request = page.request;
+    let accounts = &overview.accounts;
+    if let Some(main) = accounts.iter().find(|account| account.is_default).or(accounts.first()) {
+        page.button(request.t("交易明细", "Statement"), account::link(request, &main.account_id, number));
+    }
+    let rejections = request.link(&format!("{SUBSCRIBERS}/{number}/rejections"), &[("amount", ""), ("failed_at", "")]);
+    page.quiet_button(request.t("被拒绝的购买", "Rejected purchases"), rejections.trim_end_matches('?'));
 }
 
 /// Reads the recent purchases, and asks for the reason of each failed order. A rejection fully explains only a refusal.
@@ -211,7 +242,7 @@ fn add_last_failure(page: &mut PageBuilder<'_>, purchases: &[RecentPurchase], re
         (request.t("时间", "Time"), Cell::time(row.at)),
     ];
     if let Some(found) = rejections.iter().find(|it| it.purchase.at == row.at && it.purchase.order_id == row.order_id) {
-        facts.extend(decision_facts(request, &found.recorded_in, found.policy_version, found.rule.as_deref()));
+        facts.push(deciding_rule(request, &found.recorded_in, found.policy_version, found.rule.as_deref()));
     }
     let (zh, en) =
         chosen.map_or(("最近一次失败的购买", "Last failed purchase"), |_| ("失败的购买", "Failed purchase"));
@@ -263,7 +294,7 @@ fn freeze(lang: Lang, account: &AccountOverview) -> Option<String> {
 fn add_accounts(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, number: &str) {
     let (request, lang) = (page.request, page.layout.lang);
     let rows = overview.accounts.iter().map(|account| {
-        let statement = request.operation_link("get_statement", "", &[("id", &account.account_id)]);
+        let statement = self::account::link(request, &account.account_id, number);
         let card = account.card_last_four.as_deref().map_or_else(String::new, |digits| format!(" ****{digits}"));
         let default = if account.is_default { lang.t("（默认）", " (default)") } else { "" };
         let name = Cell::text(format!("{}{card}{default}", account.kind.label(lang)));
@@ -271,7 +302,7 @@ fn add_accounts(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, numbe
         let held = account.held.unwrap_or(Yuan::ZERO);
         let bills = format!("{} / {}", yuan(account.bills_today), yuan(account.bill_daily_limit));
         [
-            name.link_if(statement.map(|(_, link)| link)).caption(&account.account_id),
+            name.link(statement).caption(lang.t("点击查看交易明细", "Opens the statement")),
             account.status.badge(lang).caption(freeze(lang, account).unwrap_or_default()),
             (account.balance.map_or_else(Cell::default, Cell::yuan)).caption(unless_zero(
                 held,
@@ -370,14 +401,28 @@ fn add_purchases(page: &mut PageBuilder<'_>, found: &SubscriberPurchases, everyw
     });
 }
 
-/// Adds the response of the operation `list_rejections`.
-pub(crate) fn add_rejections(page: &mut PageBuilder<'_>, found: &RejectedPurchases) {
+async fn show_rejections(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::SubscriberRead)?;
+    let msisdn = Msisdn::parse_lenient(request.id()).ok_or_else(|| request.not_found())?;
+    let number = msisdn.to_string();
+    // Only agents are known to other provinces.
+    let everywhere = request.can(Permission::LossReport).then_some("true");
+    let call = subscriber_view::rejections(&number).optional_query("everywhere", everywhere);
+    let found = request.or_error_page(request.api().call(call).await)?;
+    let title = format!("{} {}", request.t("被拒绝的购买", "Rejected purchases of"), msisdn.masked());
+    let mut page = PageBuilder::new(&request, &title, &format!("{SUBSCRIBERS}/{number}/rejections"));
+    page.quiet_button(request.t("← 返回用户", "← Subscriber"), request.record_link(SUBSCRIBERS, &number));
+    add_rejections(&mut page, &found);
+    Ok(page.render(None))
+}
+
+fn add_rejections(page: &mut PageBuilder<'_>, found: &RejectedPurchases) {
     let (request, lang) = (page.request, page.layout.lang);
     page.missing_provinces(&found.missing_provinces);
     let rows = found.rejections.iter().map(|rejection| {
         let row = &rejection.purchase;
-        let [(_, version), (_, rule)] =
-            decision_facts(request, &rejection.recorded_in, rejection.policy_version, rejection.rule.as_deref());
+        let (_, rule) =
+            deciding_rule(request, &rejection.recorded_in, rejection.policy_version, rejection.rule.as_deref());
         let place = rejection.location.as_deref().map(|province| request.province_name(province));
         let reason = row.explanation.as_ref().map(|explanation| in_language(request, &explanation.sentence));
         let account = row.account_kind.map(|kind| kind.label(lang));
@@ -390,12 +435,11 @@ pub(crate) fn add_rejections(page: &mut PageBuilder<'_>, found: &RejectedPurchas
             Cell::maybe(reason),
             rejection.limit.map_or_else(Cell::default, Cell::yuan).caption(used.unwrap_or_default()),
             rule,
-            version,
         ]
     });
     let headings = lang.t(
-        ["商品", "时间与所在地", "金额", "原因", "限额或可用余额", "拒绝依据", "策略版本"],
-        ["Product", "Time and location", "Amount", "Reason", "Limit or balance", "Deciding rule", "Policy version"],
+        ["商品", "时间与所在地", "金额", "原因", "限额或可用余额", "拒绝依据"],
+        ["Product", "Time and location", "Amount", "Reason", "Limit or balance", "Deciding rule"],
     );
     let placeholder = lang.t("最近 30 天没有被拒绝的购买。", "No rejected purchases in the last 30 days.");
     page.table_or(Table::new(headings).with_rows(rows), placeholder);

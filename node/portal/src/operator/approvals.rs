@@ -116,6 +116,12 @@ fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
 
 /// Returns what a request is about. A request of account recovery begins with an internal name, which is left out.
 fn about(approval: &ApprovalResponse) -> String {
+    // These are about the one cluster or number plan, which the title names.
+    if let Some(Permission::GroupChange | Permission::PlanInstall | Permission::NumberPort) =
+        Permission::from_name(&approval.permission)
+    {
+        return String::new();
+    }
     let is_recovery = matches!(
         Permission::from_name(&approval.permission),
         Some(
@@ -223,15 +229,18 @@ fn add_request(
     for (heading, table) in tables {
         page.section(heading, table);
     }
-    let changes: Vec<_> = changes.iter().filter(|change| !covered.contains(&change.field.as_str())).collect();
+    let mut changes = request.describe_approval(approval.approval_id.value(), &approval.permission, changes);
+    changes.retain(|(change, _)| !covered.contains(&change.field.as_str()));
+    changes.retain(|(change, _)| !change_cells::is_technical(&approval.permission, change));
     if !changes.is_empty() {
-        let headings = [request.t("字段", "Field"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];
+        let headings = [request.t("项目", "Item"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];
         let mut table = Table::new(headings).side_by_side();
-        for change in changes {
-            table.row(match console.filter(|_| approval.permission == Permission::AgreementSet.rule().name) {
-                Some(console) => changed_term(console, approval, change),
-                None => change_cells::cells(request.lang, &approval.permission, change),
-            });
+        let console = console.filter(|_| approval.permission == Permission::AgreementSet.rule().name);
+        for (change, declared) in changes {
+            table.row(declared.unwrap_or_else(|| match console {
+                Some(console) => changed_term(console, approval, &change),
+                None => change_cells::cells(request.lang, &approval.permission, &change),
+            }));
         }
         page.table(table);
     }

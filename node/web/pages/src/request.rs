@@ -8,10 +8,11 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::extract::{FromRequest, FromRequestParts, MatchedPath, RawPathParams, Request};
 use axum::http::header::{
-    ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, COOKIE, HOST, LOCATION, ORIGIN, SET_COOKIE,
+    ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE, COOKIE, HOST, LOCATION, ORIGIN, REFERER,
+    SET_COOKIE,
 };
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderValue, Method, StatusCode};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
 use futures::future::BoxFuture;
 use mpss_api::access::guesses::principal_key;
@@ -29,11 +30,11 @@ use mpss_http::body::{BodyLimits, read_body};
 use mpss_http::guard::is_write;
 use mpss_runtime::real::handshake::Client;
 
-use super::form::Fields;
+use super::form::{Fields, STAFF_FIELDS_MAX, is_local_path};
 use super::lang::Lang;
 use super::layout::{FormError, Layout, Message, MessagePage, StaffMessagePage, status_of};
 use super::portal::{Portal, PortalParts, Site};
-use super::routes::{ALARMS, CLUSTER};
+use super::routes::{ALARMS, CLUSTER, ENROL, SIGN_IN};
 use super::session::{Identity, Session, is_revoked, random_id};
 use super::upload::{self, Upload};
 use super::{banner, navigation};
@@ -44,6 +45,8 @@ pub(crate) const TOKEN: &str = "form_token";
 pub(crate) const WORK_ORDER: &str = "work_order";
 /// The query parameter, form field and cookie with the page that follows a sign-in.
 pub const NEXT: &str = "mpss-next";
+/// The error code of a page that needs a session.
+pub const NOT_SIGNED_IN: &str = "not_signed_in";
 /// Lifetime of the language cookie, in seconds.
 const LANGUAGE_S: u64 = 31_536_000;
 /// A session cookie is reissued after 1/`RENEW` of its idle timeout.
@@ -118,7 +121,9 @@ pub struct PageRequest {
     /// Current permissions of the signed-in staff user.
     pub principal: Option<Box<Principal>>,
     guest: Session,
-    /// True if the browser sent an expired or revoked session.
+    /// True if the request submits a form.
+    is_submission: bool,
+    /// True if the browser sent an expired or revoked sign-in of this site.
     pub(crate) session_expired: bool,
     /// True if the browser sent no cookies.
     without_cookies: bool,
@@ -152,6 +157,7 @@ impl PageRequest {
             let mut request =
                 Self::begin(portal, parts.uri.path(), parts.uri.query().unwrap_or_default(), &parts.headers);
             (request.id, request.address) = (id, address);
+            request.is_submission = is_write(&parts.method);
             request.route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str).to_owned();
             request.client = parts.extensions.get::<Client>().cloned().map(Box::new);
             request.headers = Arc::new(parts.headers.clone());
@@ -171,11 +177,11 @@ impl PageRequest {
                 let Some(holder) = request.slot(cookie).and_then(Session::holder) else { continue };
                 let revoked = portal.read_newest(move |state| is_revoked(state, holder)).await;
                 if revoked.map_err(|problem| request.error_page(&problem))? {
-                    request.session_expired = true;
+                    request.session_expired |= cookie == Cookie::Subscriber;
                     request.set(cookie, None);
                 }
             }
-            if is_write(&parts.method) {
+            if request.is_submission {
                 request.read_form(&parts, body).await?;
             }
             request.authenticate_staff(&parts.method).await?;
@@ -186,6 +192,7 @@ impl PageRequest {
     fn begin(portal: &Portal, path: &str, query: &str, headers: &HeaderMap) -> Self {
         let query = Fields::read(query);
         let (now, random) = (portal.real_ms(), &*portal.context.env.random);
+        let own_cookie = if portal.site == Site::Staff { Cookie::Staff } else { Cookie::Subscriber };
         let mut session_expired = false;
         let mut session = |cookie: Cookie| {
             let name = portal.cookie_name(cookie);
@@ -193,7 +200,7 @@ impl PageRequest {
             let session = portal.session_keys.decrypt(&name, found?.1)?;
             let valid = session.is_valid(now, portal.own_settings()) && portal.is_unrevoked(&session);
             let valid = valid && !portal.context.precedes_restore(session.begun_ms);
-            session_expired |= !valid;
+            session_expired |= !valid && cookie == own_cookie;
             valid.then_some(session)
         };
         let subscriber = session(Cookie::Subscriber);
@@ -226,6 +233,7 @@ impl PageRequest {
             staff,
             principal: None,
             guest: guest.unwrap_or_else(|| Session::begin(Identity::Guest, now, random)),
+            is_submission: false,
             session_expired,
             without_cookies: cookies_of(headers).next().is_none(),
             cookies: Vec::new(),
@@ -373,10 +381,12 @@ impl PageRequest {
             let limits = BodyLimits { bytes_max: self.portal.body.bytes_max.max(of_staff), ..self.portal.body };
             let read = self.read_body(headers, body, &limits).await;
             let bytes = read.map_err(|problem| self.error_page(&problem))?;
-            self.form = Fields::read(&String::from_utf8_lossy(&bytes));
+            let text = String::from_utf8_lossy(&bytes);
+            self.form =
+                if self.staff.is_some() { Fields::read_at_most(&text, STAFF_FIELDS_MAX) } else { Fields::read(&text) };
         }
         // The form was served with a cookie, so the browser blocks cookies and a retry would not help.
-        if self.without_cookies && !self.form.get(TOKEN).is_empty() {
+        if self.without_cookies && !self.form.get(TOKEN).is_empty() && !self.needs_staff_session() {
             return Err(self.message(
                 StatusCode::FORBIDDEN,
                 self.t(
@@ -393,14 +403,46 @@ impl PageRequest {
     }
 
     fn csrf_rejection(&self) -> Response {
-        self.message(
-            StatusCode::FORBIDDEN,
-            self.t(
-                "页面已过期，操作未生效，请刷新后重试。",
-                "This page has expired and nothing was changed. Please reload it and try again.",
-            ),
-            "form_token_invalid",
-        )
+        const CODE: &str = "form_token_invalid";
+        if self.path == self.sign_in_path() {
+            let text = self.t("页面已过期，请重新输入。", "This page had expired. Please enter your details again.");
+            let error = FormError::new("", text, CODE);
+            return (self.portal.sign_in)(self, self.next_page(), StatusCode::FORBIDDEN, Some(error));
+        }
+        if self.session_expired || self.needs_staff_session() {
+            let text = self.t(
+                "登录已过期，操作未生效。请重新登录后再提交。",
+                "Your session has expired and nothing was changed. Please sign in and submit the form again.",
+            );
+            return self.sign_in_form(StatusCode::FORBIDDEN, text, CODE);
+        }
+        let text = self.t(
+            "页面已过期，操作未生效，请刷新后重试。",
+            "This page has expired and nothing was changed. Please reload it and try again.",
+        );
+        self.message(StatusCode::FORBIDDEN, text, CODE)
+    }
+
+    /// Returns true if the request has no staff session, and its form is one that only a signed-in user gets.
+    fn needs_staff_session(&self) -> bool {
+        self.area == Area::Staff && self.staff.is_none() && ![SIGN_IN, ENROL].contains(&self.path.as_str())
+    }
+
+    const fn sign_in_path(&self) -> &'static str {
+        match self.area {
+            Area::Subscribers => "/sign-in",
+            Area::Staff => SIGN_IN,
+        }
+    }
+
+    /// Renders the sign-in form, which leads to the requested page. A submission cannot be repeated by a redirect, so
+    /// after one it leads to the page of the form.
+    fn sign_in_form(&self, status: StatusCode, text: &str, code: &str) -> Response {
+        let referrer = self.headers.get(REFERER).filter(|_| self.is_submission);
+        let form_page =
+            referrer.and_then(|url| Some(Uri::try_from(url.as_bytes()).ok()?.path_and_query()?.to_string()));
+        let next = form_page.unwrap_or_else(|| self.link(&self.path, &[]).trim_end_matches('?').to_owned());
+        (self.portal.sign_in)(self, Some(&next), status, Some(FormError::new("", text, code)))
     }
 
     /// Returns the session that CSRF tokens are bound to.
@@ -437,6 +479,16 @@ impl PageRequest {
         self.portal.api.as_caller(caller, self.address.parse().ok())
     }
 
+    /// Returns the address of this site as the browser that has submitted this form knows it, such as
+    /// `https://console.example:8443`.
+    ///
+    /// It is the `Origin` of a POST with the session's CSRF token, which no other site or sender can choose. `Host` alone
+    /// is never trusted.
+    pub fn own_origin(&self) -> Option<&str> {
+        let origin = self.headers.get(ORIGIN)?.to_str().ok().filter(|_| !self.form.get(TOKEN).is_empty())?;
+        (origin.starts_with("https://") || origin.starts_with("http://")).then_some(origin)
+    }
+
     /// Returns a value that identifies this browser, signed in or not.
     pub fn browser_id(&self) -> String {
         self.portal.session_keys.form_token(&self.guest)
@@ -465,14 +517,14 @@ impl PageRequest {
         self.subscriber().ok_or_else(|| self.not_signed_in())
     }
 
-    /// Returns the 401 page that asks the user to sign in.
+    /// Returns the sign-in form with the status 401.
     pub fn not_signed_in(&self) -> ErrorPage {
         let text = if self.session_expired {
             self.t("登录已过期，请重新登录。", "Your session has expired. Please sign in again.")
         } else {
             self.t("请先登录。", "Please sign in.")
         };
-        self.message(StatusCode::UNAUTHORIZED, text, "not_signed_in").into()
+        self.message(StatusCode::UNAUTHORIZED, text, NOT_SIGNED_IN).into()
     }
 
     /// Returns the number that placed `order` as a guest in this browser, and whether it was authenticated.
@@ -577,8 +629,8 @@ impl PageRequest {
             lang: self.lang,
             title: title.to_owned(),
             province: self.province_name(&self.portal.context.province.to_string()),
-            sections: user
-                .map_or_else(Vec::new, |user| navigation::sections(self.portal.map.links(), self.lang, user, back)),
+            sidebar: user
+                .map_or_else(Vec::new, |user| navigation::sidebar(self.portal.map.links(), self.lang, user, back)),
             banner: user.map_or_else(Vec::new, |user| banner::notices(&self.portal.context, self.lang, user)),
             search: user.filter(|user| !user.is_external()).map(|_| self.query.get("for").to_owned()),
             display_name,
@@ -589,6 +641,7 @@ impl PageRequest {
             refresh: false,
             is_live: false,
             error: None,
+            invalid_fields: Vec::new(),
         }
     }
 
@@ -640,26 +693,22 @@ impl PageRequest {
         response
     }
 
-    /// A page that shows one error message.
+    /// A page that shows one error message. For [`NOT_SIGNED_IN`], it is the sign-in form.
     pub fn message(&self, status: StatusCode, text: &str, code: &str) -> Response {
+        if code == NOT_SIGNED_IN {
+            return self.sign_in_form(status, text, code);
+        }
         let p = self.layout(
             self.t("操作未完成", "Request not completed"),
-            if self.area == Area::Staff { crate::routes::SIGN_IN } else { "/" },
+            if self.area == Area::Staff { SIGN_IN } else { "/" },
         );
         let next = match (p.display_name.is_some(), self.area) {
             (true, _) => p.first(),
-            (false, Area::Staff) => crate::routes::SIGN_IN,
-            (false, Area::Subscribers) if code == "not_signed_in" => "/sign-in",
+            (false, Area::Staff) => SIGN_IN,
             (false, Area::Subscribers) => "/",
         };
         let next_name = if next.ends_with("sign-in") { self.t("登录", "Sign in") } else { self.t("返回", "Back") };
-        // A submitted form cannot be repeated by a redirect.
-        let returns_here = code == "not_signed_in" && self.form.get(TOKEN).is_empty();
-        let next = match returns_here {
-            true => format!("{next}?{}", next_query(self.link(&self.path, &[]).trim_end_matches('?'))),
-            false => next.to_owned(),
-        };
-        let message = Message { text: text.to_owned(), code: code.to_owned(), next, next_name };
+        let message = Message { text: text.to_owned(), code: code.to_owned(), next: next.to_owned(), next_name };
         match self.area {
             Area::Subscribers => self.render(status, &MessagePage { p, message }),
             Area::Staff => self.render(status, &StaffMessagePage { p, message }),
@@ -750,13 +799,14 @@ struct CrossSiteReload<'a> {
     here: &'a str,
 }
 
-/// Returns the path and query if the request is a cross-site navigation without cookies.
+/// Returns the path and query if the request is a cross-site navigation without this site's cookies.
 fn cross_site_target(parts: &Parts) -> Option<&str> {
     let header_is = |name: &str, value: &str| parts.headers.get(name).is_some_and(|actual| actual == value);
     let is_followed = parts.method == Method::GET
         && header_is("sec-fetch-site", "cross-site")
         && header_is("sec-fetch-mode", "navigate");
     let here = parts.uri.path_and_query()?.as_str();
-    // A leading `//` would redirect to another host.
-    (is_followed && cookies_of(&parts.headers).next().is_none() && !here.starts_with("//")).then_some(here)
+    // A load balancer's cookie may arrive without ours.
+    let has_session = cookies_of(&parts.headers).any(|(name, _)| name.contains("mpss-") && name.ends_with("-guest"));
+    (is_followed && !has_session && is_local_path(here)).then_some(here)
 }

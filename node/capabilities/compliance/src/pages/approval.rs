@@ -1,7 +1,6 @@
 //! Describes the requests of compliance to their checker.
 
 use mpss_client::approvals::{ApprovalChange, ApprovalResponse};
-use mpss_client::compliance::policy::PolicyFileChange;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Command, SpId, State, WorkOrderId};
 use mpss_pages::approval::Description;
@@ -9,9 +8,9 @@ use mpss_pages::builder::{Cell, Table, Tone};
 use mpss_pages::labelled::{self, Selectable};
 use mpss_pages::lang::Lang;
 use mpss_pages::request::PageRequest;
-use mpss_pages::routes::{MERCHANTS, POLICY_FILE, RISK_CASES, SERVICE_AGREEMENTS};
+use mpss_pages::routes::{MERCHANTS, RISK_CASES, SERVICE_AGREEMENTS};
 use mpss_pages::work_orders::Names;
-use mpss_values::{BlocklistMode, BlocklistStatus, BlocklistTargetKind, RiskCaseStatus, Timestamp};
+use mpss_values::{BlocklistMode, BlocklistStatus, BlocklistTargetKind, RiskCaseStatus};
 
 use crate::pages::labels::name;
 use crate::pages::policy;
@@ -42,9 +41,9 @@ const ACTIONS: Names = Names(&[
 pub fn describe_request(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
     match Permission::from_name(&approval.permission)? {
         Permission::PolicySet | Permission::PolicyPublish | Permission::AgreementSet
-            if approval.about.first().is_some_and(|subject| subject == policy::SUBJECT) =>
+            if approval.about.first().is_some_and(|subject| subject == policy::changes::SUBJECT) =>
         {
-            Some(policy_change(request, approval))
+            Some(policy::changes::describe(request, approval))
         }
         Permission::RiskCaseReport | Permission::RiskCaseRelax | Permission::BlocklistSet => {
             Some(measure(request, approval))
@@ -52,33 +51,6 @@ pub fn describe_request(request: &PageRequest, approval: &ApprovalResponse) -> O
         Permission::SpGrade => grade_change(request, approval),
         Permission::ServiceAgreementPublish => agreement(request, approval),
         _ => None,
-    }
-}
-
-fn policy_change(request: &PageRequest, approval: &ApprovalResponse) -> Description {
-    let (lang, is_cancellation) = (request.lang, approval.about.len() > 1);
-    let (mut from, mut changes) = (Cell::text(lang.t("复核通过后立即生效", "As soon as it is approved")), Vec::new());
-    for ApprovalChange { field, before, after } in &approval.changes {
-        // A cancellation has the values of its change as the old ones.
-        let (before, after) = if is_cancellation { (after, before) } else { (before, after) };
-        if field == "active_from" {
-            from = after.parse::<Timestamp>().map_or_else(|_| Cell::text(after), Cell::time);
-        } else {
-            changes.push(PolicyFileChange { key: field.clone(), before: before.clone(), after: after.clone() });
-        }
-    }
-    let (subject, heading) = match is_cancellation {
-        true => (
-            lang.t("取消待生效的策略变更", "Cancellation of a scheduled change"),
-            lang.t("将被取消的变更", "The change to cancel"),
-        ),
-        false => (lang.t("策略文件", "Policy file"), lang.t("变更的配置项", "Changed keys")),
-    };
-    Description {
-        subject: Cell::text(subject).link(POLICY_FILE),
-        facts: vec![(lang.t("生效时间", "Active from"), from)],
-        tables: vec![(heading, policy::changes_table(request, &changes))],
-        ..Description::default()
     }
 }
 

@@ -10,10 +10,10 @@ mod blocklist;
 mod case;
 mod cases;
 mod forms;
-mod identity;
+pub(crate) mod identity;
 mod labels;
 pub mod merchants;
-mod policy;
+pub(crate) mod policy;
 mod reports;
 mod rules;
 mod start;
@@ -21,7 +21,8 @@ mod subscriber;
 pub mod till;
 
 pub use approval::describe_request;
-pub use policy::decision_facts;
+pub use policy::changes::policy_change_cells;
+pub use policy::deciding_rule;
 pub use subscriber::subscriber_sections;
 
 /// Returns the route table of this crate's pages.

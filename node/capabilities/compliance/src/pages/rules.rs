@@ -8,7 +8,7 @@ use mpss_pages::labelled::Labelled;
 use mpss_pages::lang::Lang;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{BACKTESTS, POLICY_FILE, RISK_CASES, RISK_RULES};
+use mpss_pages::routes::{BACKTESTS, POLICIES, RISK_CASES, RISK_RULES};
 use mpss_values::RiskCaseStatus;
 
 /// Pages show durations in minutes; the policy has them in ms.
@@ -64,8 +64,8 @@ pub(crate) fn describe(lang: Lang, pattern: &str, keys: &[PolicyKey]) -> String 
 
 pub(crate) fn add_disabled_note(page: &mut PageBuilder<'_>) {
     page.note(page.layout.lang.t(
-        "可疑交易监测尚未启用。可先回测，再在策略文件中设置 risk.enabled = true。",
-        "Transaction monitoring is off. Run a backtest first, and then set risk.enabled = true in the policy file.",
+        "可疑交易监测尚未启用。可先回测，再请运维人员在“策略”中启用。",
+        "Transaction monitoring is off. Run a backtest first, and then have an operator turn it on under Policies.",
     ));
 }
 
@@ -77,7 +77,7 @@ async fn show(request: PageRequest) -> PageResult {
     if request.can(Permission::RiskBacktest) {
         page.button(lang.t("试用其他阈值", "Try other thresholds"), BACKTESTS);
     }
-    page.quiet_button(lang.t("查看策略", "See the policy"), format!("{POLICY_FILE}?q=risk."));
+    page.quiet_button(lang.t("查看策略", "See the policy"), format!("{POLICIES}/subscriber-rules"));
     if !policies.compliance.risk.enabled {
         add_disabled_note(&mut page);
     }

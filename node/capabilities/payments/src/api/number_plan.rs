@@ -93,6 +93,7 @@ fn parse_plan(call: &ApiRequest, epoch: u64) -> Result<NumberPlan, Problem> {
     call.media_type("text/csv")?;
     parse_plan_bytes(&call.body, epoch).map_err(|error| {
         Problem::field(ErrorCode::InvalidNumberPlan, format!("line {}", error.line), error.to_string())
+            .in_chinese(error.in_chinese())
     })
 }
 

@@ -57,11 +57,9 @@ fn read(mut file: impl Read, state: &ProvinceState, today: BusinessDay) -> Resul
         let length = file.read(&mut piece).map_err(|error| RequestError::Unavailable(error.to_string()))?;
         let found = parser.parse(&piece[..length]).map_err(|error| {
             let column = error.field.unwrap_or_default().to_owned();
-            Problem::refused(Refusal::PortFileInvalid).with_position(Fault {
-                line: error.line as u64,
-                column,
-                reason: error.reason,
-            })
+            let chinese = error.in_chinese();
+            let fault = Fault { line: error.line as u64, column, reason: error.reason };
+            Problem::refused(Refusal::PortFileInvalid).with_position(fault).in_chinese(chinese)
         })?;
         lines += found.len() as u32;
         records.extend(
@@ -72,7 +70,9 @@ fn read(mut file: impl Read, state: &ProvinceState, today: BusinessDay) -> Resul
         }
     }
     if records.is_empty() {
-        return Err(Problem::refused(Refusal::PortFileInvalid).with_detail("no number has its home in this province"));
+        return Err(Problem::refused(Refusal::PortFileInvalid)
+            .with_detail("no number has its home in this province")
+            .in_chinese("文件中没有本省号码"));
     }
     ports::keep_last(&mut records);
     let leaving = records.iter().filter_map(ports::decode).filter(|port| state.closes_accounts(port)).count() as u32;

@@ -4,32 +4,23 @@ use super::staff::site;
 use super::*;
 
 #[tokio::test(start_paused = true)]
-async fn policy_history_compares_any_two_versions_and_is_shown_to_auditors_only() {
+async fn audit_log_has_a_change_of_the_policy_in_the_words_of_its_form() {
     let (site, _) = site().await;
-    let (mut maker, mut checker) = (site.staff_user("cai").await, site.staff_user("jin").await);
+    let mut maker = site.staff_user("cai").await;
+    maker.edit("/tasks/set_policy_approvals", &[("approvals.approval_ttl_ms", "0.5")]).await;
+    site.staff_user("jin").await.approve(&site.pending_requests()[0]).await;
+    let day = site.node.context.replica.read(State::now).business_day();
+    let records = |day| format!("/audit?lang=zh&permission=policy.set&outcome=done&since={day}&until={day}");
     let mut auditor = site.staff_user("shen").await;
-    let (page, history) = ("/policies?policy=approval-policy", "/audit/changes?kind=policy&object=approval-policy");
-    assert!(!auditor.assert_contains(page, &[]).await.contains("Last change"));
-    for change in [("approval_ttl_ms", "7200000"), ("finance_from", "123.45")] {
-        maker.edit("/operations/set_approval_policy", &[change]).await;
-        checker.approve(&site.pending_requests()[0]).await;
-    }
-    auditor.assert_contains(page, &["Last change", "cai, jin", ">2 h<", "¥123.45"]).await;
-    assert!(!maker.assert_contains(page, &[]).await.contains("Last change"));
-    maker.get(history).await.assert_error(404, "not_found");
-
-    let comparison = |html: String| html.split("record-").next().unwrap().to_owned();
-    let last_two = comparison(auditor.assert_contains(history, &[]).await);
-    assert!(last_two.contains("¥123.45") && !last_two.contains(">2 h<"), "{last_two}");
-    let first = site.node.context.replica.read(|state| state.approval_policy().version) - 2;
-    let both = comparison(auditor.assert_contains(&format!("{history}&old={first}"), &[]).await);
-    assert!(both.contains("¥123.45") && both.contains(">2 h<"), "{both}");
+    auditor.assert_contains(&records(day), &["复核申请有效期: 1 天 → 12 小时", "共 1 条"]).await;
+    auditor.assert_contains(&records(day.next()), &["没有符合条件的记录"]).await;
+    maker.get("/audit/changes?kind=policy&object=policy-file").await.assert_error(404, "not_found");
 }
 
 #[tokio::test(start_paused = true)]
 async fn suspension_is_explained_on_the_merchants_page_and_found_by_time() {
     let (site, sp) = site().await;
-    site.staff_user("hua").await.submit("/merchants", "/operations/suspend_sp", &[("id", &sp.to_string())]).await;
+    site.staff_user("hua").await.submit("/merchants", "/tasks/suspend_sp", &[("id", &sp.to_string())]).await;
     site.node.advance_time(180_000).await;
     let between = site.node.context.replica.read(State::now).0 - 90_000;
     let minute = mpss_pages::layout::china_time(mpss_domain::LogTime(between), 16).replace(' ', "T");

@@ -1,87 +1,17 @@
-//! The staff console: sidebar, lists, generated forms, search and live refresh.
+//! The staff console: lists, forms, search and live refresh.
 
+use super::forms::between;
 use super::staff::site;
 use super::*;
-
-/// Returns the text between each `start` and the next `end`, with entities decoded.
-fn between(html: &str, start: &str, end: &str) -> Vec<String> {
-    let parts = html.split(start).skip(1).filter_map(|rest| Some(rest.split_once(end)?.0));
-    parts.map(|part| part.replace("&#34;", "\"").replace("&#38;", "&")).collect()
-}
-
-/// Returns the fields that a browser would submit with the last form of a page.
-fn untouched_fields(html: &str) -> Vec<(String, String)> {
-    let form = html.rsplit("<form").next().unwrap();
-    let first = |html: &str, start: &str, end: &str| between(html, start, end).into_iter().next().unwrap_or_default();
-    let controls = form.split(" name=\"").skip(1).map(|control| {
-        let value = if control.contains("</textarea>") {
-            first(control, ">", "<")
-        } else if control.contains("</select>") {
-            let selected = control.split("<option").find(|option| option.contains(" selected"));
-            first(selected.unwrap_or_default(), "value=\"", "\"")
-        } else {
-            first(control, "value=\"", "\"")
-        };
-        (control.split('"').next().unwrap().to_owned(), value)
-    });
-    controls.collect()
-}
-
-impl Browser<'_> {
-    /// Opens a form, and submits it with `changes`.
-    pub(super) async fn edit(&mut self, link: &str, changes: &[(&str, &str)]) -> PageResponse {
-        let fields = untouched_fields(&self.assert_contains(link, &[]).await);
-        let kept = fields.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let all: Vec<_> = kept.filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name)).collect();
-        self.post(link.split('?').next().unwrap(), &[&all, changes].concat()).await
-    }
-
-    /// Returns the fields that the approval request at `link` changes.
-    async fn changed_fields(&mut self, link: &str) -> Vec<String> {
-        let page = self.assert_contains(link, &[]).await;
-        between(page.split_once(">Proposed<").unwrap_or_else(|| panic!("{page}")).1, "<th scope=\"row\">", "<")
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn each_role_can_open_exactly_the_pages_in_its_sidebar() {
-    let (site, _) = site().await;
-    let _actors = site.node.actors().await;
-    let mut sidebars = BTreeMap::new();
-    for name in ["an", "mei", "wei", "hua", "cai", "shen", "zhu", "gui"] {
-        let mut browser = site.staff_user(name).await;
-        let page = browser.assert_contains("/operations", &[]).await;
-        let links = between(&between(&page, "<nav", "</nav>")[0], "<li><a href=\"", "\"");
-        sidebars.insert(name, (browser, links));
-    }
-    let all: std::collections::BTreeSet<_> = sidebars.values().flat_map(|(_, links)| links.clone()).collect();
-    assert!(all.len() > 30, "{all:?}");
-    for (name, (mut browser, links)) in sidebars {
-        browser.language = if name.len() == 3 { "en" } else { "zh" };
-        for path in &all {
-            let response = browser.get(path).await;
-            assert_eq!(response.status.as_u16(), if links.contains(path) { 200 } else { 404 }, "{name} {path}");
-            // The pages that list the records of all provinces warn that Sichuan, which does not run, is missing. The
-            // reports warn that the default policy does not name the operator.
-            let alerts = between(&response.text, "class=\"alert\"", "</");
-            let expected = ["from Sichuan", "四川暂无响应", "disclosures.operator.name"];
-            let is_expected = |alert: &String| expected.iter().any(|text| alert.contains(text));
-            assert!(alerts.iter().all(is_expected) || !links.contains(path), "{}", response.text);
-        }
-    }
-    for path in all {
-        site.browser().get(&path).await.assert_error(401, "not_signed_in");
-    }
-}
 
 #[tokio::test(start_paused = true)]
 async fn only_voter_is_offered_a_replacement_and_cannot_be_drained() {
     let (site, _) = site().await;
     let mut browser = site.staff_user("wei").await;
     let page = browser.assert_contains("/cluster", &["href=\"/cluster?replace=1\""]).await;
-    assert!(!page.contains("value=\"drain\"") && !page.contains("Replace node 1"), "{page}");
+    assert!(!page.contains("/tasks/drain") && !page.contains("Replace node 1"), "{page}");
     browser.assert_contains("/cluster?replace=1", &["Replace node 1", "Add node 2 as a learner"]).await;
-    let refused = browser.edit("/operations/change_members", &[("change", "drain"), ("node", "1")]).await;
+    let refused = browser.edit("/tasks/drain?node=1", &[]).await;
     refused.assert_error(422, "cluster_change_refused");
     assert_eq!(site.node.context.drain.since_ms(), None);
 }
@@ -91,13 +21,13 @@ async fn disconnected_province_is_listed_with_its_reason_and_a_button_to_connect
     let (site, _) = site().await;
     let _actors = site.node.actors().await;
     let mut browser = site.staff_user("wei").await;
-    let page = browser.assert_contains("/nation", &["/operations/disconnect_province"]).await;
+    let page = browser.assert_contains("/nation", &["/tasks/disconnect_province"]).await;
     assert!(!page.contains("Disconnected provinces") && !page.contains("tile cut"), "{page}");
-    browser.edit("/operations/disconnect_province", &[("id", "51"), ("reason", "suspected fraud")]).await;
-    let expected = ["Disconnected provinces", "51 Sichuan", "suspected fraud", "/operations/connect_province"];
+    browser.edit("/tasks/disconnect_province", &[("id", "51"), ("reason", "suspected fraud")]).await;
+    let expected = ["Disconnected provinces", "51 Sichuan", "suspected fraud", "/tasks/connect_province"];
     let page = browser.assert_contains("/nation", &expected).await;
     assert!(page.contains("<title>Sichuan: Disconnected</title>") && page.contains("tile cut"), "{page}");
-    browser.edit("/operations/connect_province", &[("id", "51"), ("reason", "cleared")]).await;
+    browser.edit("/tasks/connect_province", &[("id", "51"), ("reason", "cleared")]).await;
     browser.assert_contains("/nation", &["Reconnection awaits approval"]).await;
     browser
         .assert_contains(
@@ -133,23 +63,81 @@ async fn user_is_added_with_a_checker_and_suspended_from_the_list() {
     let (site, _) = site().await;
     let (mut maker, mut checker) = (site.staff_user("an").await, site.staff_user("bao").await);
     let form = [("id", "new"), ("roles", "reviewer"), ("roles", "service_1"), ("purpose", "joins on Monday")];
-    let wrong = maker.edit("/operations/add_user", &[&form[1..], &[("id", "New!")]].concat()).await;
+    let wrong = maker.edit("/tasks/add_user", &[&form[1..], &[("id", "New!")]].concat()).await;
     wrong.assert_error(400, "invalid_id");
     assert!(wrong.text.contains("value=\"reviewer\" checked"), "the input is kept: {}", wrong.text);
-    let added = maker.edit("/operations/add_user", &form).await;
-    assert!(added.text.contains("/operator/enrol?name=new"), "{}", added.text);
-    checker.assert_contains("/operator/approvals", &["joins on Monday"]).await;
+    let added = maker.edit("/tasks/add_user", &form).await;
+    assert!(added.text.contains(&format!("<code>http://{HOST}/operator/enrol?name=new")), "{}", added.text);
+    checker.assert_contains("/operator/approvals", &["joins on Monday", "Reviewer, Customer service, tier 1"]).await;
     checker.approve(&site.pending_requests()[0]).await;
     maker.assert_contains("/users?q=new", &["Customer service, tier 1", "Reviewer", "Invited"]).await;
 
     let suspend = |back| [("id", "new"), ("back", back)];
-    let done = maker.submit("/users", "/operations/suspend_user", &suspend("/users")).await.location;
+    let done = maker.submit("/users", "/tasks/suspend_user", &suspend("/users")).await.location;
     assert_eq!(done, "/users?done=suspend_user");
     maker.assert_contains(&done, &["The user was suspended."]).await;
     maker.assert_contains("/users?q=new", &["Suspended"]).await;
     for foreign in ["//evil.test", "/\\evil.test", "https://evil.test", "/\t/evil.test"] {
-        let response = maker.submit("/users", "/operations/suspend_user", &suspend(foreign)).await;
+        let response = maker.submit("/users", "/tasks/suspend_user", &suspend(foreign)).await;
         assert!(response.location.is_empty() && !response.text.contains("evil.test"), "{foreign}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn invitation_has_no_host_that_the_browser_has_not_confirmed() {
+    let (site, sp) = site().await;
+    let mut maker = site.staff_user("an").await;
+    let task = format!("/tasks/add_merchant_user?sp_id={sp}");
+    maker.origin = Some("https://evil.test".to_owned());
+    maker.edit(&task, &[("id", "new")]).await.assert_error(403, "form_token_invalid");
+    maker.origin = None;
+    let added = maker.edit(&task, &[("id", "new")]).await;
+    assert!(added.text.contains("<code>/operator/enrol?name=new"), "{}", added.text);
+    site.staff_user("bao").await.assert_contains("/operator/approvals", &[">first<", ">Merchant<"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn conflicting_roles_are_named() {
+    let (site, _) = site().await;
+    let form = [("id", "new"), ("roles", "operator"), ("roles", "finance")];
+    let refused = site.staff_user("an").await.edit("/tasks/add_user?lang=zh", &form).await;
+    assert!(refused.text.contains("“省运维”与“财务”不能由同一人担任"), "{}", refused.text);
+}
+
+#[tokio::test(start_paused = true)]
+async fn channel_keeps_its_limit_and_addresses_when_it_is_edited_or_renewed() {
+    let (site, _) = site().await;
+    let mut maker = site.staff_user("wei").await;
+    let mut checker = site.staff_user("an").await;
+    let new = [("id", "hall"), ("daily_limit", "5000"), ("from", "10.44.9.0/24")];
+    for (task, changes, shown) in [
+        ("/tasks/add_channel", &new[..], "¥5,000.00"),
+        ("/tasks/set_channel?id=hall", &[("daily_limit", "8000")], "¥5,000.00"),
+        ("/tasks/renew_channel?id=hall", &[("days", "30")], "30 days"),
+    ] {
+        let sent = maker.edit(task, changes).await;
+        assert!(sent.text.contains("shown only once"), "{task}: {}", sent.text);
+        checker.assert_contains("/operator/approvals", &[shown]).await;
+        checker.approve(&site.pending_requests()[0]).await;
+    }
+    maker.assert_contains("/tokens/hall", &["¥8,000.00", "10.44.9.0/24"]).await;
+    maker.edit("/tasks/add_channel", &new).await.assert_error(400, "invalid_id");
+}
+
+#[tokio::test(start_paused = true)]
+async fn downloaded_number_plan_passes_its_check_and_an_error_names_its_line_in_chinese() {
+    let (site, _) = site().await;
+    let mut maker = site.staff_user("wei").await;
+    let plan = maker.assert_contains("/number-plan/file", &["first_prefix"]).await;
+    let checked = maker.edit("/tasks/check_number_plan?lang=zh", &[("file", &plan)]).await;
+    assert!(checked.text.contains("0 个万号段将改变"), "{}", checked.text);
+    let ports = "msisdn,operator,date\n189,china-mobile,2020-01-01\n";
+    for (task, file, error) in [
+        ("install_number_plan", plan.replacen("china-telecom", "dianxin", 1), "行：运营商名称有误"),
+        ("upload_port_file", ports.to_owned(), "第 2 行：号码须为"),
+    ] {
+        let refused = maker.edit(&format!("/tasks/{task}?lang=zh"), &[("file", &file)]).await;
+        assert!(refused.text.contains(error), "{}", refused.text);
     }
 }
 
@@ -157,14 +145,14 @@ async fn user_is_added_with_a_checker_and_suspended_from_the_list() {
 async fn token_is_found_from_its_makers_page_and_revoked_on_its_own() {
     let (site, _) = site().await;
     let form = [("id", "books"), ("roles", "finance"), ("days", "1")];
-    let created = site.staff_user("cai").await.edit("/operations/create_token", &form).await;
+    let created = site.staff_user("cai").await.edit("/tasks/create_token", &form).await;
     assert!(created.text.contains("shown only once"), "{}", created.text);
     let (mut officer, link) = (site.staff_user("an").await, "href=\"/tokens/books\"");
-    officer.assert_contains("/users/cai", &[link, "/operations/set_roles?id=cai"]).await;
+    officer.assert_contains("/users/cai", &[link, "/tasks/set_roles?id=cai"]).await;
     assert!(!officer.assert_contains("/users/mei", &[]).await.contains(link));
     let page = officer.assert_contains("/tokens/books", &["href=\"/users/cai\"", ">Valid<"]).await;
     assert!(page.contains("value=\"/tokens\""), "the button returns to the list: {page}");
-    officer.submit("/tokens/books", "/operations/revoke_token", &[("id", "books")]).await;
+    officer.submit("/tokens/books", "/tasks/revoke_token", &[("id", "books")]).await;
     assert!(!officer.assert_contains("/tokens", &[]).await.contains(link));
 
     officer.get("/users/unknown").await.assert_error(404, "not_found");
@@ -180,85 +168,37 @@ async fn operation_needs_its_permission_and_the_merchants_own_record() {
     let (other, mut merchant) = (site.sp("second").await, site.staff_user("zhu").await);
     let before = site.node.commands();
     for operation in ["suspend_user", "decide_approval", "place_order", "get_sp"] {
-        let response = merchant.submit("/sp/keys", &format!("/operations/{operation}"), &[("id", "an")]).await;
+        let response = merchant.submit("/sp/keys", &format!("/tasks/{operation}"), &[("id", "an")]).await;
         response.assert_error(404, "not_found");
     }
     assert_eq!(site.node.commands(), before);
-    let foreign = merchant.get(&format!("/operations/get_sp?run=1&id={other}")).await;
+    let foreign = merchant.get(&format!("/tasks/get_sp?run=1&id={other}")).await;
     assert!(foreign.status == StatusCode::NOT_FOUND && !foreign.text.contains(">second<"), "{}", foreign.text);
-}
-
-#[tokio::test(start_paused = true)]
-async fn prefilled_form_changes_only_the_edited_field() {
-    let (site, _) = site().await;
-    let (mut maker, mut checker) = (site.staff_user("cai").await, site.staff_user("jin").await);
-    let first = [("channel_fees.ppm", "0.60 %"), ("auto_max_fen", "12.50"), ("payer", "银联")];
-    maker.edit("/operations/set_agreement?counterparty=bank", &first).await;
-    checker.approve(&site.pending_requests()[0]).await;
-    checker.assert_contains("/finance/agreements/bank", &["0.6%", "¥12.50"]).await;
-    for (link, field, value, changed) in [
-        ("set_agreement?counterparty=bank", "payer", "", "Payer name"),
-        ("set_accounting_policy", "holidays", "2027-01-01, 2027-02-08", "Bank holidays"),
-        ("set_policy", "password_failures_max", "4", "Wrong passwords before a lock"),
-        ("set_award_policy", "tax_ppm", "100000", "Tax rate"),
-        ("set_bill_policy", "known_for_ms", "86400000", "A paid bill stays known for"),
-        ("set_service_policy", "reset_payment_max", "100.00", "Total limit while restricted"),
-        ("set_approval_policy", "approval_ttl_ms", "700000", "Approval requests expire after"),
-    ] {
-        let response = maker.edit(&format!("/operations/{link}"), &[(field, value)]).await;
-        assert!(response.location.starts_with("/operator/approvals?id="), "{link}: {}", response.text);
-        let mut fields = checker.changed_fields(&response.location).await;
-        fields.retain(|name| !["version", "valid from"].contains(&name.to_lowercase().as_str()));
-        assert!(!fields.is_empty() && fields.iter().all(|name| name.starts_with(changed)), "{link}: {fields:?}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn stale_form_does_not_revert_an_approved_change() {
-    let (site, _) = site().await;
-    let (mut maker, mut checker) = (site.staff_user("cai").await, site.staff_user("jin").await);
-    for (link, field, value) in
-        [("set_accounting_policy", "vat_ppm", "30000"), ("set_agreement?counterparty=bank", "payer", "银联")]
-    {
-        let (link, mut forms) = (format!("/operations/{link}"), Vec::new());
-        for _ in 0..2 {
-            forms.push(untouched_fields(&maker.assert_contains(&link, &[]).await));
-            maker.edit(&link, &[(field, &format!("{value}{}", forms.len()))]).await;
-            checker.approve(&site.pending_requests()[0]).await;
-        }
-        let stale: Vec<_> = forms[1].iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
-        let response = maker.post(link.split('?').next().unwrap(), &stale).await;
-        assert!(response.status.is_client_error() && site.pending_requests().is_empty(), "{link}: {}", response.text);
-    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn change_of_roles_keeps_the_phone_number() {
     let (site, _) = site().await;
     let (mut maker, mut checker) = (site.staff_user("an").await, site.staff_user("bao").await);
-    maker
-        .edit("/operations/add_user", &[("id", "new"), ("roles", "service_1"), ("msisdn", &local(9).to_string())])
-        .await;
+    maker.edit("/tasks/add_user", &[("id", "new"), ("roles", "service_1"), ("msisdn", &local(9).to_string())]).await;
     checker.approve(&site.pending_requests()[0]).await;
-    let query = between(&maker.assert_contains("/users?q=new", &[]).await, "/operations/set_roles?", "\"").remove(0);
-    maker.edit(&format!("/operations/set_roles?{query}"), &[("roles", "service_2")]).await;
+    let query = between(&maker.assert_contains("/users/new", &[]).await, "/tasks/set_roles?", "\"").remove(0);
+    maker.edit(&format!("/tasks/set_roles?{query}"), &[("roles", "service_2")]).await;
     checker.approve(&site.pending_requests()[0]).await;
     let grant = site.node.context.replica.read(|state| state.staff_user("new".parse().unwrap()).unwrap().grant.clone());
     assert_eq!((grant.roles[0].name(), grant.msisdn), ("service_2", Some(local(9))));
 }
 
 #[tokio::test(start_paused = true)]
-async fn file_is_uploaded_and_downloaded_through_generated_forms() {
+async fn number_plan_is_installed_from_an_uploaded_file() {
     let (site, _) = site().await;
     let (mut maker, mut checker) = (site.staff_user("wei").await, site.staff_user("yun").await);
     let plan = "first_prefix,last_prefix,province,operator\n1330000,1330009,51,china-telecom\n";
-    let page = "/operations/install_number_plan";
-    let response = maker.upload(page, &format!("{page}/upload"), &[("epoch", "9")], plan).await;
+    let page = "/tasks/install_number_plan";
+    let response = maker.upload(page, &format!("{page}/upload"), &[], plan).await;
     assert!(response.location.starts_with("/operator/approvals?id="), "{}", response.text);
     checker.approve(&site.pending_requests()[0]).await;
     maker.assert_contains("/number-plan?q=13300051234", &["1330009", "Sichuan", "1–1 of 1"]).await;
-    let report = maker.assert_contains("/operations/get_report?run=1&name=trial-balance", &["opening_fen"]).await;
-    assert!(!report.contains("<html"), "{report}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -347,7 +287,7 @@ async fn search_finds_tickets_request_ids_and_visitors_payments() {
 async fn audit_page_finds_a_change_by_user_and_permission() {
     let (site, sp) = site().await;
     let sp = sp.to_string();
-    site.staff_user("hua").await.submit("/merchants", "/operations/suspend_sp", &[("id", &sp)]).await;
+    site.staff_user("hua").await.submit("/merchants", "/tasks/suspend_sp", &[("id", &sp)]).await;
     let mut auditor = site.staff_user("shen").await;
     auditor.assert_contains("/audit?user=hua&permission=sp.suspend", &[&sp, "1–1 of 1"]).await;
     auditor.assert_contains("/audit?user=lin&permission=sp.suspend", &["No matching records"]).await;

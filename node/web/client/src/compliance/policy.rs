@@ -83,6 +83,8 @@ pub struct PolicyFileError {
     pub column: usize,
     /// The key and its problem.
     pub message: String,
+    /// The same in Chinese.
+    pub message_zh: String,
 }
 
 impl std::fmt::Display for PolicyFileError {
@@ -96,7 +98,7 @@ impl std::fmt::Display for PolicyFileError {
 pub struct PolicyFileCheck {
     /// The active version.
     pub version: u32,
-    /// Whether the file names another `version`, so that it cannot be applied.
+    /// Whether a key that the file changes has changed since the file's `version`, so that it cannot be applied.
     pub outdated: bool,
     /// The errors, in the order of the file; at most 1 000.
     pub errors: Vec<PolicyFileError>,

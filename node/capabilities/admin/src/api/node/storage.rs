@@ -117,35 +117,41 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     }
 }
 
-/// Start a scrub of the responding node.
+/// Start a scrub of a node.
 ///
 /// Checks and repairs all its data at the configured rate, after any pass that is running. `GET /v1/storage` shows the
 /// progress. The request is not stored: repeating it starts another pass.
 #[utoipa::path(
     post, path = "/v1/storage/scrubs", tag = "operation", operation_id = "start_scrub",
+    params(("node" = Option<u64>, Query, description = "A replica of the group; by default the responding node", example = 1)),
     responses((status = 200, description = "The scrub is requested", body = ScrubResponse)),
 )]
 async fn start_scrub(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
-    call.query(&[])?;
     call.no_body()?;
+    if let Some(node) = queried_node(&call)?.filter(|node| *node != api.context.number) {
+        return forward_to_node(&api, &call, node).await;
+    }
     // An audit record would need a write, which a group with disk trouble may refuse.
     tracing::info!(caller = %call.caller, "a scrub was requested");
     Ok(response::found(&ScrubResponse { request: api.context.replica.scrub().request() }))
 }
 
-/// Start a backup of the responding node.
+/// Start a backup of a node.
 ///
 /// Takes a snapshot and copies it to the node's continuous backup. `GET /v1/storage` shows when the copy is durable.
 /// Needs no leader. The request is not stored: repeating it includes later entries.
 #[utoipa::path(
     post, path = "/v1/storage/backups", tag = "operation", operation_id = "start_backup",
+    params(("node" = Option<u64>, Query, description = "A replica of the group; by default the responding node", example = 1)),
     responses((status = 200, description = "The backup is requested", body = BackupResponse)),
 )]
 async fn start_backup(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     call.key()?;
-    call.query(&[])?;
     call.no_body()?;
+    if let Some(node) = queried_node(&call)?.filter(|node| *node != api.context.number) {
+        return forward_to_node(&api, &call, node).await;
+    }
     let (context, replica) = (&api.context, &api.context.replica);
     // A follower first catches up with the acknowledged changes. Without a quorum, it saves what it has.
     if replica.contact().has_leader {

@@ -14,9 +14,12 @@ use std::fmt::Write;
 pub use mpss_client::compliance::policy::PolicyFileError as FileProblem;
 use mpss_domain::LogTime;
 use mpss_domain::base::notation::file_text;
-use mpss_domain::policy::{KeyProblem, Policies, PolicyKey, PolicySetting, PolicyValue, is_accounting_key};
+use mpss_domain::policy::{Policies, PolicyKey, PolicySetting, PolicyValue, is_accounting_key};
 use mpss_http::validation::{field, text};
+use mpss_pages::lang::Lang;
 use toml::de::{DeTable, DeValue};
+
+use crate::policy_keys::{from_toml, problem_text};
 
 /// The policies that ship with MPSS, by name.
 pub const SHIPPED: [(&str, &str); 2] = [
@@ -48,7 +51,8 @@ struct Reader {
     settings: Vec<PolicySetting>,
     /// The positions of the key and of the value of each setting.
     positions: Vec<[usize; 2]>,
-    problems: Vec<(usize, String)>,
+    /// The position of each problem, and its message in English and in Chinese.
+    problems: Vec<(usize, [String; 2])>,
     version: Option<u32>,
     active_from: Option<LogTime>,
 }
@@ -63,12 +67,15 @@ pub fn read(source: &str, active: &Policies) -> Result<PolicyFile, Vec<FileProbl
     let mut reader = Reader::default();
     reader.read_table("", document.get_ref(), &known);
     let applied = active.with(&reader.settings);
-    for KeyProblem { key, message } in applied.as_ref().err().into_iter().flatten().take(PROBLEMS_MAX) {
-        let at = reader.position_of(key, &known);
-        reader.problems.push((at, format!("{key} {message}")));
+    for problem in applied.as_ref().err().into_iter().flatten().take(PROBLEMS_MAX) {
+        let at = reader.position_of(&problem.key, &known);
+        reader.problems.push((at, [Lang::English, Lang::Chinese].map(|lang| problem_text(lang, problem))));
     }
 
-    let syntax = errors.iter().map(|error| (error.span().map_or(0, |span| span.start), error.message().to_owned()));
+    let syntax = errors.iter().map(|error| {
+        let chinese = "格式有误：每行应为“配置项 = 取值”，文本须加引号，同一配置项不能重复";
+        (error.span().map_or(0, |span| span.start), [error.message(), chinese].map(str::to_owned))
+    });
     let mut problems = located(source, syntax.collect());
     problems.dedup_by_key(|problem| problem.line);
     let broken: BTreeSet<usize> = problems.iter().map(|problem| problem.line).collect();
@@ -83,18 +90,19 @@ pub fn read(source: &str, active: &Policies) -> Result<PolicyFile, Vec<FileProbl
 }
 
 /// Sorts problems, and converts their offsets to lines and columns in one pass.
-fn located(source: &str, mut problems: Vec<(usize, String)>) -> Vec<FileProblem> {
+fn located(source: &str, mut problems: Vec<(usize, [String; 2])>) -> Vec<FileProblem> {
     problems.sort();
     let mut letters = source.char_indices().peekable();
     let mut line = 1;
     let mut column = 1;
     let mut all = Vec::new();
-    for (at, message) in problems {
+    for (at, messages) in problems {
         while let Some((_, letter)) = letters.next_if(|(offset, _)| *offset < at) {
             (line, column) = if letter == '\n' { (line + 1, 1) } else { (line, column + 1) };
         }
         // A quoted key may contain a line break or an escape sequence of a terminal.
-        all.push(FileProblem { line, column, message: message.replace(char::is_control, " ") });
+        let [message, message_zh] = messages.map(|text| text.replace(char::is_control, " "));
+        all.push(FileProblem { line, column, message, message_zh });
     }
     all
 }
@@ -106,28 +114,36 @@ impl Reader {
             let (key, positions) = (format!("{prefix}{}", name.get_ref()), [name.span().start, item.span().start]);
             let inner = format!("{key}.");
             let is_table = known.iter().any(|row| row.key.starts_with(&inner));
+            let named = |words: [&str; 2]| words.map(|text| format!("{key} {text}"));
             match item.get_ref() {
                 DeValue::Table(table) if is_table => self.read_table(&inner, table, known),
-                DeValue::Table(_) => self.problems.push((positions[0], format!("{key} is not a table of the policy"))),
-                _ if is_table => self.problems.push((positions[1], format!("{key} must be a table"))),
+                DeValue::Table(_) => self
+                    .problems
+                    .push((positions[0], named(["is not a table of the policy", "不是策略中的分组，请检查拼写"]))),
+                _ if is_table => self.problems.push((positions[1], named(["must be a table", "是分组，不能直接赋值"]))),
                 value => {
-                    if let Err(message) = self.read_key(&key, convert(value), positions) {
-                        self.problems.push((positions[1], format!("{key} {message}")));
+                    if let Err(message) = self.read_key(&key, from_toml(value), positions) {
+                        self.problems.push((positions[1], named(message)));
                     }
                 }
             }
         }
     }
 
-    fn read_key(&mut self, key: &str, value: PolicyValue, positions: [usize; 2]) -> Result<(), &'static str> {
+    fn read_key(&mut self, key: &str, value: PolicyValue, positions: [usize; 2]) -> Result<(), [&'static str; 2]> {
         match key {
-            "version" => self.version = Some(value.plain().parse().map_err(|_| "must be an integer")?),
+            "version" => self.version = Some(value.plain().parse().map_err(|_| ["must be an integer", "须为整数"])?),
             "active_from" => {
                 let time = field::time("active_from", &value.plain());
-                self.active_from = Some(time.map_err(|_| "must be a time such as 2027-01-01T00:00:00+08:00")?);
+                let rule =
+                    ["must be a time such as 2027-01-01T00:00:00+08:00", "须为时间，如 2027-01-01T00:00:00+08:00"];
+                self.active_from = Some(time.map_err(|_| rule)?);
             }
             _ if is_accounting_key(key) && !is_plain(&value) => {
-                return Err("must be one line without invisible characters, and without spaces at its ends");
+                return Err([
+                    "must be one line without invisible characters, and without spaces at its ends",
+                    "须为一行文字，不能含不可见字符，首尾不能有空格",
+                ]);
             }
             _ => {
                 self.settings.push(PolicySetting { key: key.to_owned(), value });
@@ -145,21 +161,6 @@ impl Reader {
         let settings = self.settings.iter().zip(&self.positions);
         let nearest = settings.max_by_key(|(setting, _)| (setting.key == key, shared(&setting.key)));
         nearest.map_or(0, |(_, positions)| positions[usize::from(is_known)])
-    }
-}
-
-/// Converts a TOML value. A decimal keeps its digits, so that an amount needs no quotes and is never rounded.
-fn convert(value: &DeValue<'_>) -> PolicyValue {
-    match value {
-        DeValue::String(text) => PolicyValue::Text(text.to_string()),
-        DeValue::Integer(number) => i64::from_str_radix(number.as_str(), number.radix())
-            .map_or_else(|_| PolicyValue::Text(number.to_string()), PolicyValue::Number),
-        DeValue::Float(number) => PolicyValue::Text(number.as_str().to_owned()),
-        DeValue::Boolean(flag) => PolicyValue::Flag(*flag),
-        DeValue::Datetime(time) => PolicyValue::Text(time.to_string()),
-        DeValue::Array(items) => PolicyValue::List(items.iter().map(|item| convert(item.get_ref())).collect()),
-        // No list has tables or empty lists as its elements.
-        DeValue::Table(_) => PolicyValue::List(Vec::new()),
     }
 }
 

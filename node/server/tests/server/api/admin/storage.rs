@@ -55,6 +55,8 @@ async fn storage_is_shown_only_to_staff_and_only_for_members() {
     api.execute(TestRequest::get("/v1/storage").anonymous()).await.is(401);
     api.post_as("dev-auditor", "/v1/storage/scrubs", "scrub", json!({})).await.is(403);
     api.post_as("dev-auditor", "/v1/storage/backups", "backup", json!({})).await.is(403);
+    api.post("/v1/storage/scrubs?node=1", "scrub", json!({})).await.is(200);
+    api.post("/v1/storage/backups?node=9", "backup", json!({})).await.problem(400, "invalid_choice");
     api.post("/v1/storage/backups", "backup", json!({})).await.problem(422, "backup_not_configured");
     api.get("/v1/storage?node=9").await.problem(400, "invalid_choice");
     let storage = api.get("/v1/storage?node=1").await.is(200).json();

@@ -6,7 +6,8 @@ use mpss_domain::policy::ApplyPolicy;
 use super::*;
 
 const APPROVALS: &str = "/operator/approvals";
-const POLICY: &str = "/compliance/policy";
+const POLICY: &str = "/policies";
+const TRANSFER: &str = "/policies/transfer";
 
 async fn open_site() -> Site {
     Site::open_with(|settings| settings.accounting.sign_key = "3c".repeat(32)).await
@@ -151,18 +152,19 @@ async fn block_from_a_case_is_shown_to_customer_service_without_the_case() {
     assert!(page.contains("The decision was saved") && !page.contains("Add to blocklist"), "{page}");
     officer.assert_contains("/compliance/rules", &[">100%<"]).await;
 
-    let new = "/compliance/blocklist/new";
-    let refused = officer.submit(new, new, &[&[("kind", "sp"), ("party", "shop")][..], &block].concat()).await;
-    assert_has(&refused.text, &["name=\"party\" value=\"shop\" maxlength=200 required aria-invalid"]);
+    let new = "/tasks/add_blocklist_entry";
+    let refused = officer.submit(new, new, &[&[("kind", "sp"), ("sp_id", "shop")][..], &block].concat()).await;
+    assert_has(&refused.text, &["Select from the list.", "value=\"under review\""]);
     let number = format!("+86 {}", local(2));
-    let fields = [&[("kind", "number"), ("party", number.as_str())][..], &block].concat();
-    assert_has(&officer.submit_offered(new, new, &fields).await, &["Awaits a checker"]);
+    let fields = [&[("kind", "number"), ("msisdn", number.as_str())][..], &block].concat();
+    officer.submit_offered(new, new, &fields).await;
+    officer.assert_contains("/compliance/blocklist", &["Awaits a checker"]).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn reports_without_an_operator_name_warn_and_name_the_policy_key() {
+async fn reports_without_an_operator_name_warn_about_it() {
     let site = open_site().await;
-    let (list, key) = ("/compliance/reports", "disclosures.operator.name");
+    let (list, key) = ("/compliance/reports", "no name");
     let unnamed = enter_next_month(&site).await;
     let named = enter_next_month(&site).await;
     site.staff_user("gui").await.assert_contains(list, &[key]).await;
@@ -180,20 +182,19 @@ async fn purchase_refused_by_the_blocklist_names_the_list_as_its_rule() {
     let site = open_site().await;
     let product = site.node.product(Scope::Local).await;
     site.node.open(local(1), Money::yuan(10)).await;
-    let (new, number) = ("/compliance/blocklist/new", local(1).to_string());
+    let (new, number) = ("/tasks/add_blocklist_entry", local(1).to_string());
     let fields =
-        [("kind", "number"), ("party", number.as_str()), ("mode", "debit"), ("days", "30"), ("reason", "review")];
+        [("kind", "number"), ("msisdn", number.as_str()), ("mode", "debit"), ("days", "30"), ("reason", "review")];
     site.staff_user("gui").await.submit_offered(new, new, &fields).await;
     site.staff_user("yan").await.approve_only_request(&[]).await;
     let order = mpss_test_province::purchase(local(1), product, TEST_PASSWORD);
     drop(Box::pin(site.node.serving.place_order(site.node.request(), order)).await);
 
     let mut agent = site.staff_user("mei").await;
-    let page =
-        agent.assert_contains(&format!("/service/subscribers/{number}"), &["Deciding rule</dt><dd>Blocklist"]).await;
-    let query = page.split_once("/operations/list_rejections?").unwrap().1.split_once('"').unwrap().0;
+    let path = format!("/service/subscribers/{number}/rejections");
+    let parts = ["Deciding rule</dt><dd>Blocklist", &path];
+    agent.assert_contains(&format!("/service/subscribers/{number}"), &parts).await;
     refill_rate_limits().await;
-    let path = format!("/operations/list_rejections?{}", query.replace("&#38;", "&"));
     let page = agent.assert_contains(&path, &["Deciding rule", "unable to accept this transaction"]).await;
     assert!(!page.contains("transaction_not_allowed") && !page.contains("customer_action"), "{page}");
 }
@@ -214,7 +215,7 @@ async fn backtest_uses_the_entered_thresholds_and_shows_them_with_its_cases() {
     ];
     let refused = officer.submit(list, list, &fields).await;
     refused.assert_error(400, "invalid_policy");
-    assert_has(&refused.text, &["value=\"1\" class=sum inputmode=decimal autocomplete=off aria-invalid"]);
+    assert_has(&refused.text, &["Enter a number from 2 to 500.</span>"]);
     fields[0].1 = "2";
     assert_has(&officer.submit_offered(list, list, &fields).await, &["<progress"]);
 
@@ -232,37 +233,38 @@ async fn policy_file_is_checked_scheduled_and_cancelled_with_its_differences() {
     let site = open_site().await;
     let (mut officer, mut maker) = (site.staff_user("gui").await, site.staff_user("wei").await);
     let (upload, changes) = (format!("{POLICY}/upload"), format!("{POLICY}/changes"));
-    let invalid = officer.upload(POLICY, &upload, &[], "[risk]\nenabled = 3\nsurprise = 1\n").await;
+    let invalid = officer.upload(TRANSFER, &upload, &[], "[risk]\nenabled = 3\nsurprise = 1\n").await;
     invalid.assert_error(400, "invalid_policy");
     assert_has(&invalid.text, &["Errors in the file: 2", ">2:11<", "surprise = 1"]);
-    let checked = officer.upload(POLICY, &upload, &[], "risk.enabled = true").await.text;
-    assert!(checked.contains("risk.enabled") && !checked.contains(&changes), "{checked}");
+    let checked = officer.upload(TRANSFER, &upload, &[], "risk.enabled = true").await.text;
+    assert!(checked.contains("Monitor transactions") && !checked.contains(&changes), "{checked}");
     let accounting = format!("{POLICY}?q=accounting.custody_account");
-    officer.assert_contains(&accounting, &["No matching keys"]).await;
-    maker.assert_contains(&accounting, &["accounting.custody_account.number"]).await;
+    officer.assert_contains(&accounting, &["No matching settings"]).await;
+    officer.get("/policies/custody").await.assert_error(404, "not_found");
+    maker.assert_contains(&accounting, &["Account number"]).await;
 
     // The whole file makes the round trip through a form.
     let file = maker.assert_contains(&format!("{POLICY}/file"), &["deadline_days = 5"]).await;
     let file = file.replace("\ndeadline_days = 5\n", "\ndeadline_days = 7\n");
-    assert_has(&maker.upload(POLICY, &upload, &[], &file).await.text, &["active version 1: 1.", &changes]);
+    assert_has(&maker.upload(TRANSFER, &upload, &[], &file).await.text, &["those in force: 1.", &changes]);
     let day = site.node.context.replica.read(State::now).business_day().next().next();
     let (at, text) = (format!("{day}T09:30"), file.replace('\n', "\r\n"));
-    let sent = maker.submit(POLICY, &changes, &[("text", &text), ("active_from", &at), ("purpose", "audit")]).await;
+    let sent = maker.submit(TRANSFER, &changes, &[("text", &text), ("active_from", &at), ("purpose", "audit")]).await;
     assert_eq!(sent.location, format!("{POLICY}?done=awaits_approval"), "{}", sent.text);
     let (mut checker, at) = (site.staff_user("cai").await, format!("{day} 09:30"));
-    checker.approve_only_request(&["risk.deadline_days", "a case must be decided", &at, ">audit<"]).await;
+    checker.approve_only_request(&["A case is decided within", ">7 d<", &at, ">audit<"]).await;
 
-    let page = maker.assert_contains(POLICY, &[&format!("From {at}"), "Cancel the change"]).await;
+    let page = maker.assert_contains(POLICY, &[&format!("Scheduled for {at}"), "Cancel the change"]).await;
     let number = page.split("name=\"number\" value=\"").nth(1).unwrap().split('"').next().unwrap();
     assert!(!officer.assert_contains(POLICY, &[&at]).await.contains("Cancel the change"));
-    maker.submit(POLICY, "/operations/cancel_policy_change", &[("number", number)]).await;
-    checker.approve_only_request(&["Cancellation of a scheduled change", "risk.deadline_days", &at]).await;
-    assert!(!maker.assert_contains(POLICY, &[]).await.contains(&format!("From {at}")));
+    maker.submit(POLICY, "/tasks/cancel_policy_change", &[("number", number)]).await;
+    checker.approve_only_request(&["Cancellation of a scheduled change", "A case is decided within", &at]).await;
+    assert!(!maker.assert_contains(POLICY, &[]).await.contains(&format!("Scheduled for {at}")));
 
     change_policy(&site, "risk.deadline_days=6").await;
-    let outdated = maker.upload(POLICY, &upload, &[], &file).await.text;
-    assert!(outdated.contains("based on another version") && !outdated.contains(&changes), "{outdated}");
-    maker.assert_contains(&format!("{POLICY}?view=versions"), &["Changed locally"]).await;
+    let outdated = maker.upload(TRANSFER, &upload, &[], &file).await.text;
+    assert!(outdated.contains("changed since the file was downloaded") && !outdated.contains(&changes), "{outdated}");
+    maker.assert_contains(&format!("{POLICY}/history"), &["Set locally", ">6 d<"]).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -294,20 +296,21 @@ async fn agent_sees_the_limit_that_refused_a_purchase_and_verifies_the_customer_
     let mut order = mpss_test_province::purchase(local(1), product, TEST_PASSWORD);
     order.quantity = 501;
     drop(Box::pin(site.node.serving.place_order(site.node.request(), order)).await);
-    agent.assert_contains(&path, &["Policy version</dt><dd>2", "Deciding rule</dt><dd>automatic_limits"]).await;
+    agent.assert_contains(&path, &["Deciding rule</dt><dd>Automatic limits"]).await;
 
     refill_rate_limits().await;
     let today = site.node.context.replica.read(|state| state.now().business_day().to_string());
     let about = [("msisdn", number.as_str()), ("back", path.as_str())];
     let answers = [about, [("opening_month", &today[..7]), ("outlet", "Tianhe")]].concat();
-    agent.submit_offered(&path, "/operations/check_identity", &answers).await;
+    agent.submit_offered(&format!("/tasks/check_identity?msisdn={number}"), "/tasks/check_identity", &answers).await;
     refill_rate_limits().await;
     let mistyped = [about, [("full_name", "张三"), ("id_number", "110105198802140001")]].concat();
-    let refused = agent.submit(&path, "/operations/verify_in_person", &mistyped).await;
+    let refused = agent.submit(&path, "/tasks/verify_in_person", &mistyped).await;
     refused.assert_error(400, "invalid_value");
     assert!(!refused.text.contains("value=\"张三\"") && !refused.text.contains("19880214"), "{}", refused.text);
     let document = [about, [("full_name", "张三"), ("id_number", "11010519491231002X")]].concat();
-    agent.submit_offered(&path, "/operations/verify_in_person", &document).await;
+    agent.assert_contains(&path, &["/tasks/verify_in_person"]).await;
+    agent.submit(&path, "/tasks/verify_in_person", &document).await;
     site.staff_user("chen").await.approve_only_request(&["Tianhe"]).await;
     let page = agent.assert_contains(&path, &["In person", "No expiry", "110***"]).await;
     assert!(!page.contains("张三") && !page.contains("19491231"), "{page}");

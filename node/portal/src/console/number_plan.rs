@@ -1,30 +1,22 @@
-//! The number plan and the policies.
+//! The number plan and the ported numbers.
 
-use mpss_client::Request;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
 use mpss_domain::ProvinceId;
 use mpss_domain::number_plan::Blocks;
 use mpss_domain::staff::Permission;
-use mpss_pages::builder::{Cell, Form, PageBuilder, Tab, Table};
+use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
 use mpss_pages::console::Console;
 use mpss_pages::labels::{label, province_name};
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{NUMBER_PLAN, POLICIES, POLICY_FILE};
-use mpss_pages::terms;
-use mpss_routing::plan_file::operator_name;
+use mpss_pages::routes::NUMBER_PLAN;
+use mpss_routing::plan_file::{operator_name, render_plan};
 
 use super::changes;
 
-/// Each policy's path below `/v1/`, the operation that changes it, and its Chinese and English name.
-const ALL_POLICIES: [(&str, &str, &str, &str); 6] = [
-    ("policy", "set_policy", "账户", "Accounts"),
-    ("bill-policy", "set_bill_policy", "缴费", "Bills"),
-    ("award-policy", "set_award_policy", "派奖", "Prizes"),
-    ("sp-admission-policy", "set_sp_admission_policy", "商户准入", "Merchant admission"),
-    ("approval-policy", "set_approval_policy", "复核", "Approvals"),
-    ("service-policy", "set_service_policy", "客户服务", "Customer service"),
-];
+pub(super) const FILE: &str = "/number-plan/file";
 
-pub(super) async fn number_plan(request: PageRequest) -> PageResult {
+pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::BooksRead).await?;
     let lang = console.lang;
     let plan = console.state.plan();
@@ -34,18 +26,27 @@ pub(super) async fn number_plan(request: PageRequest) -> PageResult {
     } else if console.state.follows_platform() {
         &["upload_port_file"]
     } else {
-        &["install_number_plan", "upload_port_file"]
+        &["install_number_plan", "check_number_plan", "upload_port_file"]
     };
-    page.operation_buttons(operations, &[("epoch", &(plan.epoch + 1).to_string())]);
+    page.operation_buttons(operations, &[]);
+    page.quiet_button(lang.t("下载号段表", "Download the plan"), FILE);
+    if console.state.follows_platform() && !request.portal.province().is_national() {
+        page.hint(lang.t("号段表由全国平台统一发布。", "The national platform publishes the number plan."));
+    }
     page.figures(vec![
-        (console.t("版本", "Version"), Cell::count(plan.epoch)),
         (console.t("号段", "Ranges"), Cell::count(plan.ranges.len())),
         (console.t("携号转网号码", "Ported numbers"), Cell::count(console.state.ported_numbers())),
     ]);
     changes::add_last(&mut page, "number_plan", "number-plan").await;
     add_kept_blocks(&console, &mut page);
     add_port_files(&console, &mut page);
-    page.form(Form::search(&request, NUMBER_PLAN, console.t("号码前缀或省份", "Number prefix or province")));
+    page.form(Form::search(&request, NUMBER_PLAN, console.t("手机号码、号段或省份", "Number, prefix or province")));
+    if let Some(found) = request.query.number("q").parse().ok().and_then(|number| console.state.number_info(number)) {
+        page.facts(vec![
+            (lang.t("该号码的归属省", "Home of this number"), Cell::text(province_name(lang, found.home))),
+            (lang.t("当前运营商", "Current operator"), Cell::text(label(lang, operator_name(found.operator)))),
+        ]);
+    }
     // The seven-digit prefixes that begin with the digits of the query.
     let digits: String = request.query.get("q").chars().take(7).collect();
     let wanted = format!("{digits:0<7}").parse::<u32>().ok().zip(format!("{digits:9<7}").parse::<u32>().ok());
@@ -119,22 +120,9 @@ fn add_port_files(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     page.section(lang.t("携号转网文件", "Port files"), table.with_rows(rows));
 }
 
-pub(super) async fn policies(request: PageRequest) -> PageResult {
-    request.require_staff(Permission::BooksRead)?;
-    let chosen = ALL_POLICIES.into_iter().find(|(path, ..)| *path == request.query.get("policy"));
-    let (path, change, ..) = chosen.unwrap_or(ALL_POLICIES[0]);
-    let policy: serde_json::Value = request.or_error_page(request.api().call(Request::at("GET", &[path])).await)?;
-    let mut page = PageBuilder::named(&request, POLICIES);
-    page.operation_buttons(&[change], &[]);
-    page.quiet_button(request.t("全部策略与版本", "All policies and versions"), POLICY_FILE);
-    let tab = |(other, _, zh, en): (&str, _, _, _)| Tab {
-        label: request.t(zh, en),
-        count: None,
-        link: format!("{POLICIES}?policy={other}"),
-        is_current: other == path,
-    };
-    page.tabs(ALL_POLICIES.map(tab).into());
-    changes::add_last(&mut page, "policy", path).await;
-    page.table(terms::table(request.lang, &policy));
-    Ok(page.render(None))
+/// Returns the plan in the format in which it is uploaded.
+pub(super) async fn download(request: PageRequest) -> PageResult {
+    let console = Console::open(&request, Permission::BooksRead).await?;
+    let file = ([(CONTENT_TYPE, "text/csv; charset=utf-8")], render_plan(console.state.plan()));
+    Ok(request.attachment(file.into_response(), "number-plan.csv"))
 }
