@@ -121,6 +121,15 @@ class Browser:
 
         return self.driver.find_elements(By.CSS_SELECTOR, selector)
 
+    def console_pages(self):
+        """Returns the URL of each page in the console's sidebar, and in the tabs of its entries."""
+        links = lambda selector: [link.get_attribute("href") for link in self.find(selector)]
+        pages = []
+        for entry in links("#menu li a"):
+            self.open(entry)
+            pages += links("#pages a") or [entry]
+        return pages
+
     def one(self, selector):
         """Waits for an element that matches `selector`, and returns the first."""
         with contextlib.suppress(CheckFailed):

@@ -45,9 +45,9 @@ class OidcProvider:
             response.set_data(json.dumps(body | {"id_token": jwt.encode({"alg": "RS256", "kid": "second"}, claims, key)}))
         return response
 
-    def sign_in(self, pages, account, forgery=None, finisher=None):
+    def sign_in(self, pages, account, forgery=None, finisher=None, start="/operator/sso"):
         """Runs the sign-in flow and returns the status of the final page."""
         self.forgery = forgery
-        page = pages.go("/operator/sso").headers["location"].removeprefix(self.url)
+        page = pages.go(start).headers["location"].removeprefix(self.url)
         back = PageClient(ListenerClient(self.url, "", None)).go(page, sub=account).headers["location"]
         return (finisher or pages).go(back.removeprefix(pages.client.url)).status

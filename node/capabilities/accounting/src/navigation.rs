@@ -8,15 +8,15 @@ use mpss_pages::routes::{
 };
 
 pub(crate) const LINKS: &[Link] = &[
-    Link::new(Section::Finance, OVERVIEW, StaffWith(AccountingRead), "grid", "对账工作台", "Reconciliation"),
-    Link::new(Section::Finance, DIFFERENCES, StaffWith(AccountingRead), "difference", "差错处理", "Differences"),
-    Link::new(Section::Finance, CASH, StaffWith(AccountingRead), "top_up", "认款", "Cash application"),
-    Link::new(Section::Finance, SUSPENSE, StaffWith(AccountingRead), "clock", "挂账", "Suspense"),
+    Link::new(Section::Reconciliation, OVERVIEW, StaffWith(AccountingRead), "grid", "对账工作台", "Reconciliation"),
+    Link::new(Section::Reconciliation, DIFFERENCES, StaffWith(AccountingRead), "difference", "差错处理", "Differences"),
+    Link::new(Section::Reconciliation, CASH, StaffWith(AccountingRead), "top_up", "认款", "Cash application"),
+    Link::new(Section::Reconciliation, SUSPENSE, StaffWith(AccountingRead), "clock", "挂账", "Suspense"),
     Link::new(Section::Finance, SETTLEMENTS, StaffWith(AccountingRead), "transfer", "结算", "Settlements"),
-    Link::new(Section::Finance, DAYS, StaffWith(DayRead), "calendar", "日终轧账", "Day-end close"),
-    Link::new(Section::Finance, CDR_FILES, StaffWith(CdrRead), "orders", "话单", "CDR files"),
+    Link::new(Section::Reconciliation, DAYS, StaffWith(DayRead), "calendar", "日终轧账", "Day-end close"),
+    Link::new(Section::Reconciliation, CDR_FILES, StaffWith(CdrRead), "orders", "话单", "CDR files"),
     Link::new(Section::Finance, CUSTODY, StaffWith(DayRead), "bank", "备付金", "Client funds"),
-    Link::new(Section::Finance, AGREEMENTS, StaffWith(AccountingRead), "document", "协议", "Agreements"),
+    Link::new(Section::Finance, AGREEMENTS, StaffWith(AccountingRead), "document", "协议与费率", "Agreements and fees"),
     Link::new(Section::Finance, LEDGER, StaffWith(AccountingRead), "book", "总账", "Ledger"),
     Link::new(Section::Finance, REPORTS, StaffWith(AccountingRead), "download", "报表", "Reports"),
 ];

@@ -20,20 +20,22 @@ use mpss_pages::labels::{province_name, result_name};
 use mpss_pages::products;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{
-    ADJUSTMENTS, CORPORATE, DIFFERENCES, DISPUTES, MERCHANTS, ORDERS, PRODUCTS, RUNS, SEARCH, SETTLEMENTS, SUBSCRIBERS,
-    WORK_ORDERS, payer_link,
+    ACCOUNTS, ADJUSTMENTS, APPLICATIONS, CORPORATE, DIFFERENCES, DISPUTES, MERCHANTS, ORDERS, PENDING_APPROVALS,
+    PRODUCTS, RUNS, SEARCH, SETTLEMENTS, SUBSCRIBERS, WORK_ORDERS, payer_link,
 };
 
 use super::changes::LastChanges;
 use super::merchants;
+use super::transactions::{self, Kind};
 
 /// The place that shows a record.
 #[derive(Clone, Copy)]
 enum View {
     /// The page below this path, which needs this permission.
     Page(&'static str, Permission),
-    /// The result of this operation of the API.
-    Operation(&'static str),
+    /// The page at this path, which selects the record with its query.
+    List(&'static str, Permission),
+    Transaction(Kind),
     Payment,
     Call,
     Binding,
@@ -52,14 +54,14 @@ const IDS: [(char, View, &str, &str); 24] = [
     ('J', View::Page(ADJUSTMENTS, Permission::AccountingRead), "调账编号", "an adjustment ID"),
     ('N', View::Page(SETTLEMENTS, Permission::AccountingRead), "结算单号", "a settlement ID"),
     ('I', View::Page("/finance/settlements/payouts", Permission::PayoutRelease), "出款文件编号", "a payout file ID"),
-    ('A', View::Operation("get_account"), "账户编号", "an account ID"),
-    ('T', View::Operation("get_transfer"), "转账编号", "a transfer ID"),
-    ('U', View::Operation("get_top_up"), "充值编号", "a top-up ID"),
+    ('A', View::Page(ACCOUNTS, Permission::SubscriberRead), "账户编号", "an account ID"),
+    ('T', View::Transaction(Kind::Transfer), "转账编号", "a transfer ID"),
+    ('U', View::Transaction(Kind::TopUp), "充值编号", "a top-up ID"),
     ('G', View::Page(PRODUCTS, Permission::ProductRead), "商品编号", "a product ID"),
-    ('W', View::Operation("get_award"), "派奖编号", "an award ID"),
-    ('L', View::Operation("get_sp_application"), "入网申请编号", "a merchant application ID"),
-    ('Q', View::Operation("get_binding_request"), "绑卡申请编号", "a card binding request ID"),
-    ('M', View::Operation("get_approval"), "复核申请编号", "an approval ID"),
+    ('W', View::Transaction(Kind::Award), "派奖编号", "an award ID"),
+    ('L', View::Page(APPLICATIONS, Permission::ApplicationRead), "入网申请编号", "a merchant application ID"),
+    ('Q', View::Transaction(Kind::BindingRequest), "绑卡申请编号", "a card binding request ID"),
+    ('M', View::List(PENDING_APPROVALS, Permission::ApprovalRead), "复核申请编号", "an approval ID"),
     ('K', View::Page(WORK_ORDERS, Permission::WorkOrderRead), "工单号", "a work order ID"),
     ('E', View::Page(DISPUTES, Permission::DisputeRead), "争议编号", "a dispute ID"),
     ('F', View::Page(CORPORATE, Permission::CorporateRead), "集团客户编号", "a corporate customer ID"),
@@ -93,9 +95,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         explain(zh, en);
         let link = match view {
             View::Page(path, permission) => request.can(permission).then(|| format!("{path}/{id}")),
-            View::Operation(name) => request.operation_link(name, "", &[("id", &id)]).map(|(_, link)| link),
+            View::List(path, permission) => request.can(permission).then(|| format!("{path}?id={id}")),
             View::Payer => payer_page(&request, &id),
-            View::Payment | View::Call | View::Binding | View::None => None,
+            View::Transaction(_) | View::Payment | View::Call | View::Binding | View::None => None,
         };
         match (link, view, id.parse()) {
             (Some(link), ..) => match check_exists(&request, &id).await {
@@ -111,6 +113,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             (_, View::Payment, Ok(payment)) if request.can(Permission::OrderRead) => {
                 add_payment(&mut page, payment).await
             }
+            (_, View::Transaction(kind), _) => Box::pin(transactions::add(&mut page, kind, &id)).await,
             (_, View::Call, _) if request.can(Permission::OrderRead) => add_call(&mut page, &id).await,
             (_, View::Binding, _) if request.can(Permission::SubscriberRead) => add_binding(&mut page, &id).await,
             (_, View::Payer, _) if request.can(Permission::CorporateRead) => {

@@ -3,11 +3,11 @@
 use axum::response::Response;
 use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
-use mpss_pages::routes::{PENDING_APPROVALS, SIGN_IN};
+use mpss_pages::routes::{ENROL, PENDING_APPROVALS, SIGN_IN};
 
 mod approvals;
 mod enrol;
-mod sign_in;
+pub(crate) mod sign_in;
 mod sso;
 
 pub(crate) fn pages() -> Vec<Page> {
@@ -18,7 +18,7 @@ pub(crate) fn pages() -> Vec<Page> {
         Page::at(SIGN_IN).get(sign_in::show).post(sign_in::submit),
         Page::at("/operator/sso").get(sso::begin),
         Page::at(sso::CALLBACK).get(sso::callback),
-        Page::at("/operator/enrol").get(enrol::show).post(enrol::submit),
+        Page::at(ENROL).get(enrol::show).post(enrol::submit),
         Page::at(PENDING_APPROVALS).get(approvals::show).post(approvals::approve_all),
         Page::at("/operator/approvals/{id}").post(approvals::decide),
     ]

@@ -1,9 +1,11 @@
-//! The knowledge base. The subscriber portal shows it without sign-in, and the console to every signed-in user.
+//! The knowledge base. The subscriber portal shows the public articles without sign-in, and the console those of the
+//! user's roles.
 
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use mpss_domain::accounts::Language;
+use mpss_domain::staff::Role;
 
 use crate::knowledge_base::{Article, Figures, LocalLinks, Topic};
 use crate::lang::Lang;
@@ -55,9 +57,9 @@ struct ConsolePage {
 async fn index(request: PageRequest) -> PageResult {
     let (figures, language) = prepare(&request)?;
     let query = request.query.get("q").trim();
-    let found = request.portal.help.search(query, language);
+    let found = request.portal.help.search(query, language, roles(&request));
     let lists = if found.is_empty() {
-        let all = request.portal.help.articles(language);
+        let all = request.portal.help.articles(language, roles(&request));
         let list = |topic: &Topic| {
             let articles = all.iter().filter(|article| article.topic() == topic);
             (request.t(topic.zh, topic.en), Vec::from_iter(articles.map(|article| entry(article, &figures))))
@@ -75,9 +77,10 @@ async fn index(request: PageRequest) -> PageResult {
 /// Shows an article, and lists the others of its topic.
 async fn show(request: PageRequest) -> PageResult {
     let (figures, language) = prepare(&request)?;
-    let Some(article) = request.portal.help.find(request.id(), language) else { return Ok(request.not_found()) };
-    let links = if request.area == Area::Staff { LocalLinks::Articles } else { LocalLinks::All };
-    let mut related = request.portal.help.articles(language);
+    let article = request.portal.help.find(request.id(), language).filter(|it| it.is_readable_by(roles(&request)));
+    let article = article.ok_or_else(|| request.not_found())?;
+    let links = if request.area == Area::Staff && article.is_public() { LocalLinks::Articles } else { LocalLinks::All };
+    let mut related = request.portal.help.articles(language, roles(&request));
     related.retain(|other| other.topic() == article.topic() && other.slug() != article.slug());
     let entries = Vec::from_iter(related.iter().map(|other| entry(other, &figures)));
     let help = Content {
@@ -102,6 +105,11 @@ fn prepare(request: &PageRequest) -> Result<(Figures, Language), ErrorPage> {
     let context = &request.portal.context;
     let figures = context.replica.read(|state| Figures::new(state, &context.settings.smpp.source));
     Ok((figures, request.t(Language::Chinese, Language::English)))
+}
+
+/// Returns the roles of the reader; none for a subscriber.
+fn roles(request: &PageRequest) -> &[Role] {
+    request.principal.as_deref().map_or(&[], |user| &user.roles)
 }
 
 fn language_tag(article: &Article) -> &'static str {

@@ -1,9 +1,15 @@
-//! The sidebar of the staff console. The permission table determines which links a user sees.
+//! The sidebar of the staff console. The permission table determines which pages a user sees.
+//!
+//! The pages of a [`Section`] share one entry, and are its tabs. The pages that a role uses most come first, and have
+//! entries of their own as long as the sidebar has room.
 
-use mpss_domain::staff::Permission;
-use mpss_domain::staff::{Principal, Role};
+use mpss_domain::staff::{Permission, Principal, Role};
 
 use crate::lang::Lang;
+use crate::routes;
+
+/// Maximum number of entries in the sidebar, for any combination of roles.
+pub const ENTRIES_MAX: usize = 12;
 
 /// The users who see a link.
 #[derive(Clone, Copy)]
@@ -16,55 +22,124 @@ pub enum Audience {
     Staff,
     /// Those of them who have this permission.
     StaffWith(Permission),
-    /// Customer-service agents.
-    Agents,
-    /// Staff other than agents who have this permission.
-    OthersWith(Permission),
     /// The users of a merchant.
     Merchants,
     /// The administrators of a corporate customer.
     Companies,
 }
 
-use Audience::{Agents, All, AllWith, Companies, Merchants, OthersWith, Staff, StaffWith};
-
-/// A section of the sidebar, in display order. A user's first link is their start page.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Section {
-    /// The links above the first title.
-    Start,
-    /// Customer service.
-    Service,
-    /// Compliance.
-    Compliance,
-    /// Monitoring.
-    Monitoring,
-    /// Merchants.
-    Merchants,
-    /// Corporate pay.
-    Corporate,
-    /// Finance.
-    Finance,
-    /// Administration.
-    Administration,
-}
-
-impl Section {
-    fn title(self, lang: Lang) -> &'static str {
+impl Audience {
+    pub(crate) fn includes(self, user: &Principal) -> bool {
         match self {
-            Self::Start => "",
-            Self::Service => lang.t("客户服务", "Customer service"),
-            Self::Compliance => lang.t("合规", "Compliance"),
-            Self::Monitoring => lang.t("运行监控", "Monitoring"),
-            Self::Merchants => lang.t("商户管理", "Merchants"),
-            Self::Corporate => lang.t("集团代付", "Corporate pay"),
-            Self::Finance => lang.t("财务", "Finance"),
-            Self::Administration => lang.t("系统管理", "Administration"),
+            Self::All => true,
+            Self::AllWith(permission) => user.may_initiate(permission),
+            Self::Staff => !user.is_external(),
+            Self::StaffWith(permission) => !user.is_external() && user.may_initiate(permission),
+            Self::Merchants => user.sp.is_some(),
+            Self::Companies => user.corporate.is_some(),
         }
     }
 }
 
-/// The declaration of a link in the sidebar.
+/// A group of related pages, in the default order. No user may see more than [`ENTRIES_MAX`] of them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Section {
+    /// The overview and statistics.
+    Start,
+    /// The requests that await a checker.
+    Approvals,
+    /// Orders.
+    Orders,
+    /// Sales in a shop; only for merchants.
+    Till,
+    /// Customer service.
+    Service,
+    /// Merchants and products.
+    Merchants,
+    /// Corporate pay.
+    Corporate,
+    /// Reconciliation and the day-end close.
+    Reconciliation,
+    /// Settlement and the books.
+    Finance,
+    /// Compliance.
+    Compliance,
+    /// Monitoring.
+    Monitoring,
+    /// Keys and webhooks; only for merchants.
+    Integration,
+    /// Administration.
+    Administration,
+    /// The knowledge base.
+    Help,
+}
+
+impl Section {
+    /// Returns the icon and the name of the entry for several pages.
+    fn heading(self, lang: Lang) -> (&'static str, &'static str) {
+        let (icon, zh, en) = match self {
+            Self::Start => ("home", "总览与统计", "Overview"),
+            Self::Approvals => ("check", "待复核", "Pending approvals"),
+            Self::Orders => ("orders", "订单", "Orders"),
+            Self::Till => ("card_sale", "门店收款", "In-store sales"),
+            Self::Service => ("message", "客户服务", "Customer service"),
+            Self::Merchants => ("shopping", "商户与商品", "Merchants and products"),
+            Self::Corporate => ("user", "集团代付", "Corporate pay"),
+            Self::Reconciliation => ("difference", "对账与轧账", "Reconciliation"),
+            Self::Finance => ("bank", "结算与账务", "Settlement and books"),
+            Self::Compliance => ("shield", "合规管理", "Compliance"),
+            Self::Monitoring => ("servers", "运行监控", "Monitoring"),
+            Self::Integration => ("key", "技术对接", "Integration"),
+            Self::Administration => ("sliders", "系统管理", "Administration"),
+            Self::Help => ("book", "帮助中心", "Help"),
+        };
+        (icon, lang.t(zh, en))
+    }
+}
+
+/// What an entry of the sidebar holds.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Content {
+    /// The page at this path.
+    One(&'static str),
+    /// The pages of a section that have no entry of their own.
+    Group(Section),
+}
+
+/// Returns the entries that a role uses most, in order. The first is its start page.
+const fn favourites(role: Role) -> &'static [Content] {
+    use Content::{Group, One};
+    use Section::*;
+    use routes::*;
+    match role {
+        Role::Service1 | Role::Service2 => {
+            &[One(SERVICE), One(WORK_ORDERS), One(DISPUTES), Group(Orders), Group(Approvals)]
+        }
+        Role::Compliance => {
+            &[One(COMPLIANCE), One(RISK_CASES), Group(Approvals), One(BLOCKLIST), Group(Compliance), Group(Service)]
+        }
+        Role::Finance => {
+            &[Group(Start), Group(Approvals), Group(Reconciliation), Group(Finance), One(AGREEMENTS), One(DAYS)]
+        }
+        Role::Reviewer => {
+            &[Group(Start), One(REVIEW), One(APPLICATIONS), Group(Approvals), Group(Merchants), Group(Service)]
+        }
+        Role::Operator => &[Group(Start), One(ALARMS), One(CLUSTER), Group(Approvals), Group(Administration)],
+        Role::National => &[Group(Start), One(NATION), One(ALARMS), Group(Monitoring), Group(Approvals)],
+        Role::Security => &[Group(Start), One(USERS), Group(Approvals), Group(Administration)],
+        Role::Auditor => &[Group(Start), Group(Orders), Group(Administration)],
+        Role::Sp => &[One(SP_HOME), Group(Orders), Group(Till), Group(Merchants), Group(Finance), Group(Service)],
+        Role::Corporate => &[
+            One(COMPANY),
+            One("/corporate/my/members"),
+            One("/corporate/my/member-file"),
+            One("/corporate/my/statements"),
+        ],
+        Role::Monitor => &[],
+    }
+}
+
+/// The declaration of a page in the navigation.
 pub struct Link {
     section: Section,
     path: &'static str,
@@ -75,7 +150,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// Declares a link to `path` with its Chinese and English name.
+    /// Declares a link to `path` with its Chinese and English name. `icon` is shown if the page has its own entry.
     #[must_use]
     pub const fn new(
         section: Section,
@@ -89,11 +164,22 @@ impl Link {
     }
 }
 
-/// A titled group of links.
-pub struct NavSection {
-    /// Empty for the first section.
-    pub(crate) title: &'static str,
-    pub(crate) items: Vec<NavItem>,
+/// An entry of the sidebar, which leads to its first page.
+pub struct Entry {
+    pub(crate) name: &'static str,
+    pub(crate) icon: &'static str,
+    /// At least one page.
+    pub pages: Vec<NavItem>,
+}
+
+impl Entry {
+    pub(crate) fn path(&self) -> &'static str {
+        self.pages[0].path
+    }
+
+    pub(crate) fn is_current(&self) -> bool {
+        self.pages.iter().any(|page| page.is_current)
+    }
 }
 
 /// A navigation link.
@@ -102,41 +188,57 @@ pub struct NavItem {
     pub path: &'static str,
     /// The text of the link.
     pub name: &'static str,
-    pub(crate) icon: &'static str,
+    /// The name of the icon.
+    pub icon: &'static str,
     /// True if the link leads to the current page or a parent of it.
     pub is_current: bool,
 }
 
 /// Returns the sidebar of `user` on the page at the path `here`.
-pub(crate) fn sections(
-    links: impl Iterator<Item = &'static Link>,
-    lang: Lang,
-    user: &Principal,
-    here: &str,
-) -> Vec<NavSection> {
-    let is_agent = user.has_any(&[Role::Service1, Role::Service2]);
-    let is_shown = |link: &&Link| match link.audience {
-        All => true,
-        AllWith(permission) => user.may_initiate(permission),
-        Staff => !user.is_external(),
-        StaffWith(permission) => !user.is_external() && user.may_initiate(permission),
-        Agents => !user.is_external() && is_agent,
-        OthersWith(permission) => !user.is_external() && !is_agent && user.may_initiate(permission),
-        Merchants => user.sp.is_some(),
-        Companies => user.corporate.is_some(),
-    };
-    let mut links: Vec<_> = links.filter(is_shown).collect();
+pub fn sidebar(links: impl Iterator<Item = &'static Link>, lang: Lang, user: &Principal, here: &str) -> Vec<Entry> {
+    let mut links: Vec<_> = links.filter(|link| link.audience.includes(user)).collect();
     links.sort_by_key(|link| link.section);
     let current = current(links.iter().map(|link| link.path), here);
+    let mut order: Vec<_> = user.roles.iter().flat_map(|role| favourites(*role)).copied().collect();
+    order.extend(links.iter().map(|link| Content::Group(link.section)));
+    let mut groups = arrange(&links, &order);
+    // The last page with an entry of its own returns to its section, which takes its position.
+    while groups.len() > ENTRIES_MAX {
+        let section_of = |content: Content| links.iter().find(|link| content == Content::One(link.path));
+        let Some((last, link)) = order.iter().rev().find_map(|content| Some((*content, section_of(*content)?))) else {
+            break;
+        };
+        let group = Content::Group(link.section);
+        order.iter_mut().filter(|content| **content == last).for_each(|content| *content = group);
+        groups = arrange(&links, &order);
+    }
     let item = |link: &&Link| NavItem {
         path: link.path,
         name: lang.t(link.zh, link.en),
         icon: link.icon,
         is_current: current == Some(link.path),
     };
-    let sections = links.chunk_by(|one, next| one.section == next.section);
-    sections
-        .map(|links| NavSection { title: links[0].section.title(lang), items: links.iter().map(item).collect() })
+    let entry = |links: Vec<&Link>| {
+        let pages: Vec<_> = links.iter().map(item).collect();
+        let (icon, name) = match &pages[..] {
+            [only] => (only.icon, only.name),
+            _ => links[0].section.heading(lang),
+        };
+        Entry { name, icon, pages }
+    };
+    groups.into_iter().map(entry).collect()
+}
+
+/// Distributes `links` over the entries of `order`. Omits entries that are repeated or empty.
+fn arrange(links: &[&'static Link], order: &[Content]) -> Vec<Vec<&'static Link>> {
+    let entry_of = |link: &Link| match Content::One(link.path) {
+        own if order.contains(&own) => own,
+        _ => Content::Group(link.section),
+    };
+    let distinct = order.iter().enumerate().filter(|(index, content)| !order[..*index].contains(content));
+    distinct
+        .map(|(_, content)| Vec::from_iter(links.iter().copied().filter(|link| entry_of(link) == *content)))
+        .filter(|links| !links.is_empty())
         .collect()
 }
 
@@ -146,7 +248,7 @@ pub(crate) fn current(paths: impl Iterator<Item = &'static str>, here: &str) -> 
     paths.filter(contains).max_by_key(|path| path.len())
 }
 
-/// Returns the name of the page at `path` in the sidebar; empty if it has none.
+/// Returns the name of the page at `path` in the navigation; empty if it has none.
 pub(crate) fn name(mut links: impl Iterator<Item = &'static Link>, lang: Lang, path: &str) -> &'static str {
     links.find(|link| link.path == path).map_or("", |link| lang.t(link.zh, link.en))
 }

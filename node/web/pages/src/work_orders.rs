@@ -7,15 +7,20 @@ use mpss_client::support::work_orders as api;
 use mpss_client::support::work_orders::{
     EscalateRequest, LinkRequest, OpenWorkOrderRequest, WorkOrderEntry, WorkOrderResponse,
 };
+use mpss_domain::staff::{Permission, Role};
+use mpss_domain::{SpId, State};
 use mpss_http::ErrorCode;
 use mpss_values as values;
 use mpss_values::{Audience, Timestamp, WorkOrderActionKind, WorkOrderAuthor, WorkOrderCustomer, WorkOrderId};
 
 use crate::builder::{Cell, History, HistoryItem};
+use crate::form::Fields;
 use crate::labelled::Labelled;
 use crate::lang::Lang;
 use crate::layout::china_time;
 use crate::request::{PageRequest, PageResult};
+use crate::task::Options;
+use crate::task::input::{Input, choice, merchant};
 
 /// The form field that names one of [`WorkOrderResponse::actions`].
 pub const OPERATION: &str = "operation";
@@ -140,6 +145,40 @@ pub fn entered<'a>(request: &'a PageRequest, name: &str) -> &'a str {
     request.form.non_empty(name).unwrap_or_else(|| request.query.get(name))
 }
 
+/// Returns the id of the merchant that the input `name` of `form` names, if any. The id may be another province's.
+///
+/// # Errors
+/// The text is neither an id nor the name of a merchant.
+pub fn chosen_merchant(request: &PageRequest, form: &Fields, name: &str) -> Result<Option<String>, ApiProblem> {
+    if let Ok(id) = form.get(name).parse::<SpId>() {
+        return Ok(Some(id.to_string()));
+    }
+    let id = merchant(name).optional().read(request, form).map_err(|error| ApiProblem {
+        detail: error.text.clone(),
+        detail_zh: error.text,
+        field: Some(name.to_owned()),
+        ..ErrorCode::InvalidChoice.into()
+    })?;
+    Ok(id.as_str().map(str::to_owned))
+}
+
+/// Returns the input for a colleague who does the same work as the user.
+pub fn assignee() -> Input {
+    let colleagues = Options::new(|scope| {
+        let team = |role: &Role| if *role == Role::Service2 { Role::Service1 } else { *role };
+        let handlers = Permission::WorkOrderHandle.rule().makers;
+        let own = scope.request.principal.iter().flat_map(|user| &user.roles);
+        let teams: Vec<_> = own.filter(|role| handlers.contains(role) && **role != Role::Sp).map(team).collect();
+        let read = |state: &State| {
+            let users = state.staff_users().filter(|(_, user)| !user.suspended);
+            let members = users.filter(|(_, user)| user.grant.roles.iter().any(|role| teams.contains(&team(role))));
+            Some(members.map(|(name, _)| (name.to_string(), name.to_string())).collect())
+        };
+        scope.request.read_local(Permission::WorkOrderHandle, read).unwrap_or_default()
+    });
+    choice("assignee", "处理人", "Assignee", colleagues)
+}
+
 /// Opens the work order of the submitted form as `user`, and returns its id.
 pub fn open<'a>(request: &'a PageRequest, user: &'a str) -> BoxFuture<'a, Result<WorkOrderId, ApiProblem>> {
     Box::pin(async move {
@@ -149,7 +188,7 @@ pub fn open<'a>(request: &'a PageRequest, user: &'a str) -> BoxFuture<'a, Result
             text: form.get("text").to_owned(),
             msisdn: form.non_empty("msisdn").map(|_| form.number("msisdn")).map(Into::into),
             order_id: field("order").map(Into::into),
-            sp_id: field("sp").map(Into::into),
+            sp_id: chosen_merchant(request, form, "sp")?.map(Into::into),
             topic: field("topic")
                 .filter(|_| request.own_sp().is_some() || form.get("kind") == "merchant")
                 .map(Into::into),
@@ -178,7 +217,10 @@ pub fn submit<'a>(request: &'a mut PageRequest, user: &'a str) -> BoxFuture<'a, 
             "assign" => api::assign(id, form.non_empty("assignee")),
             "link" => api::link(
                 id,
-                &LinkRequest { order_id: optional("order").map(Into::into), sp_id: optional("sp").map(Into::into) },
+                &LinkRequest {
+                    order_id: optional("order").map(Into::into),
+                    sp_id: chosen_merchant(request, form, "sp")?.map(Into::into),
+                },
             ),
             "escalate" => api::escalate(
                 id,

@@ -351,8 +351,7 @@ fn add_history(page: &mut PageBuilder<'_>, row: &WorkOrderResponse) {
         page.form(upload.field(Field::file(work_orders::file_label(lang))).quiet(lang.t("上传", "Upload")));
     }
     if allows(row, WorkOrderActionKind::Assign) {
-        let label = lang.t("处理人（留空则由我处理）", "Assignee (empty for yourself)");
-        let assignee = Field::text("assignee", label).value(request.form.get("assignee"));
+        let assignee = work_orders::assignee().blank("由我处理", "Myself").field(request, &request.form);
         page.form(form("assign").field(assignee).quiet(lang.t("指派", "Assign")));
     }
 }

@@ -9,7 +9,8 @@ use mpss_pages::orders::in_language;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, RISK_CASES};
-use mpss_pages::work_orders::Names;
+use mpss_pages::task::input;
+use mpss_pages::work_orders::{Names, chosen_merchant};
 use mpss_values::{RiskCaseStatus, RiskPattern};
 
 const VIEWS: Names = Names(&[
@@ -35,9 +36,12 @@ async fn list(request: PageRequest) -> PageResult {
         status => ("status", status),
     };
     let mut filters = vec![selection, ("msisdn", number.as_str())];
-    filters.extend(["pattern", "sp", "cursor"].map(|name| (name, query.get(name))));
+    let sp = chosen_merchant(&request, query, "sp");
+    filters.push(("sp", sp.as_ref().ok().and_then(Option::as_deref).unwrap_or_default()));
+    filters.extend(["pattern", "cursor"].map(|name| (name, query.get(name))));
     filters.retain(|(_, value)| !value.is_empty());
     let found = request.api().call(risk::risk_cases(&filters)).await;
+    let found = sp.and(found);
 
     let mut page = PageBuilder::named(&request, RISK_CASES);
     let total = found.as_ref().ok().and_then(|found| usize::try_from(found.total?).ok());
@@ -53,7 +57,7 @@ async fn list(request: PageRequest) -> PageResult {
         .hidden("view", [view])
         .field(Field::select("pattern", lang.t("监测规则", "Rule"), patterns).value(query.get("pattern")))
         .field(Field::input("msisdn", lang.t("手机号码", "Phone number"), "type=tel").value(query.get("msisdn")))
-        .field(Field::text("sp", lang.t("商户编号", "Merchant ID")).value(query.get("sp")));
+        .field(input::merchant("sp").blank("全部", "All").field(&request, query));
     page.form(form.button(lang.t("筛选", "Filter")));
     if let Ok(found) = &found {
         let placeholder = lang.t("没有符合条件的风险事件。", "No matching cases.");

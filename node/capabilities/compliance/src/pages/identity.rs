@@ -10,7 +10,7 @@ use mpss_pages::request::{PageRequest, PageResult};
 
 use crate::pages::forms;
 
-const PERSONS: &str = "/compliance/persons";
+pub(crate) const PERSONS: &str = "/compliance/persons";
 
 pub(crate) fn pages() -> Vec<Page> {
     vec![Page::at("/compliance/persons/{id}").get(show).post(request_access)]

@@ -89,8 +89,8 @@ fn add_operator_warning(page: &mut PageBuilder<'_>) {
     let request = page.request;
     if request.policies(|policies| policies.compliance().disclosures.operator.name.is_empty()) {
         page.warning(request.t(
-            "尚未填写运营机构名称。报表采用月末时的名称，请在月末前由运维人员设置策略配置项 disclosures.operator.name。",
-            "The operator has no name. A report takes the name at the end of its month, so have the policy key disclosures.operator.name set before then.",
+            "尚未填写运营机构名称。报表采用月末时的名称，请在月末前由运维人员在“策略”中填写。",
+            "The operator has no name. A report takes the name at the end of its month, so have an operator enter it under Policies before then.",
         ));
     }
 }
@@ -160,8 +160,8 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     };
     if request.read_local(Permission::BooksRead, |state| Some(is_unnamed(state))) == Some(true) {
         page.warning(lang.t(
-            "该月月末时策略配置项 disclosures.operator.name 为空，因此该月各版报表均无运营机构名称。设置该配置项只对此后结束的月份有效。",
-            "No edition of this report names the operator, because the policy key disclosures.operator.name was empty when the month ended. Setting it affects only months that end afterwards.",
+            "该月月末时策略中尚未填写运营机构名称，因此该月各版报表均无此项。补填只对此后结束的月份有效。",
+            "No edition of this report names the operator, because the policy had no name for it when the month ended. Entering one affects only months that end afterwards.",
         ));
     }
     if is_pending(&report) {
@@ -183,7 +183,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             Cell::text(row.edition),
             Cell::time(row.issued_at?),
             Cell::text(lang.t("下载 CSV", "Download CSV")).link(link("file")).caption(digest.unwrap_or_default()),
-            Cell::text(lang.t("下载 JWS", "Download JWS")).link(link("signature")),
+            Cell::text(lang.t("下载签名文件", "Download the signature")).link(link("signature")),
         ])
     });
     let table =

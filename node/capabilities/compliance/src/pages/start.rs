@@ -6,7 +6,7 @@ use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table};
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{COMPLIANCE, PENDING_APPROVALS, POLICY_FILE, REGULATOR_REPORTS, RISK_CASES};
+use mpss_pages::routes::{COMPLIANCE, PENDING_APPROVALS, REGULATOR_REPORTS, RISK_CASES};
 use mpss_values::AutomaticLimitStatus;
 
 use crate::pages::{cases, forms, rules};
@@ -24,10 +24,10 @@ async fn show(request: PageRequest) -> PageResult {
     let limits = request.or_error_page(api.call(automatic_limits::summary()).await)?;
     let approvals = forms::pending(&request).await;
     let decidable = approvals.iter().filter(|approval| approval.refusal.is_none()).count();
-    let (version, is_monitoring) =
-        request.policies(|policies| (policies.version(), policies.compliance().risk.enabled));
+    let is_monitoring = request.policies(|policies| policies.compliance().risk.enabled);
 
     let mut page = PageBuilder::named(&request, COMPLIANCE);
+    page.everyday_tasks();
     page.figures(vec![
         (lang.t("待认定的风险事件", "Open cases"), Cell::count(open.total.unwrap_or_default()).link(RISK_CASES)),
         (
@@ -37,7 +37,6 @@ async fn show(request: PageRequest) -> PageResult {
                 .link(format!("{RISK_CASES}?view=overdue")),
         ),
         (lang.t("待您复核", "Yours to approve"), Cell::count(decidable).link(PENDING_APPROVALS)),
-        (lang.t("策略版本", "Policy version"), Cell::count(version).link(POLICY_FILE)),
     ]);
     if !is_monitoring {
         rules::add_disabled_note(&mut page);

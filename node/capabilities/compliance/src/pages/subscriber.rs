@@ -44,11 +44,9 @@ pub async fn subscriber_sections(page: &mut PageBuilder<'_>, number: &str) {
         page.section(lang.t("最近的风险事件", "Recent risk cases"), cases::table(request, &found.cases));
         page.hint(confidential);
     }
-    if request.can(Permission::BlocklistSet) {
-        page.quiet_button(
-            lang.t("加入黑名单", "Add to blocklist"),
-            format!("{}?party={number}", crate::pages::blocklist::NEW),
-        );
+    if let Some((label, link)) = request.operation_link("add_blocklist_entry", &page.layout.here, &[("msisdn", number)])
+    {
+        page.quiet_button(label, link);
     }
 }
 
@@ -87,8 +85,8 @@ fn add_identity(page: &mut PageBuilder<'_>, status: &PersonStatusResponse) {
             ));
         }
         page.hint(lang.t(
-            "本人持身份证到归属省营业厅可办理Ⅲ类：先在下方“核验身份”并填写营业厅，再申请面对面实名核验。",
-            "A visit to an outlet of the home province earns class Ⅲ. Use “Check identity” below and name the outlet; the in-person verification is then offered.",
+            "本人持身份证到归属省营业厅可办理Ⅲ类：先点击“核验身份”并填写营业厅，再申请面对面实名核验。",
+            "A visit to an outlet of the home province earns class Ⅲ. Use “Check identity” and name the outlet; the in-person verification is then offered.",
         ));
     }
 }

@@ -1,9 +1,12 @@
 //! The start page of agents: one search field, their queues, and the first steps for the most common calls.
 
+use mpss_client::Request;
+use mpss_client::approvals::ApprovalResponse;
+use mpss_client::support::{disputes, work_orders};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{DISPUTES, HELP, PENDING_APPROVALS, SEARCH, SERVICE, WORK_ORDERS};
+use mpss_pages::routes::{HELP, PENDING_APPROVALS, SEARCH, SERVICE};
 
 /// The help article of a common call, then the caller's words and the first steps, each in Chinese and English.
 const CALLS: [(&str, [&str; 2], [&str; 2]); 6] = [
@@ -64,18 +67,49 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let input = Field::input("for", label, "type=search maxlength=64 autocomplete=off autofocus").required();
     page.form(Form::get(SEARCH).vertical().field(input).button(request.t("查询", "Look up")));
     page.hint(request.t("每次查询都会记入审计日志。", "Every lookup is recorded in the audit log."));
-    let queues = [
-        (Permission::WorkOrderRead, WORK_ORDERS, request.t("工单", "Work orders")),
-        (Permission::DisputeRead, DISPUTES, request.t("争议", "Disputes")),
-        (Permission::ApprovalRead, PENDING_APPROVALS, request.t("待复核", "Pending approvals")),
-        (Permission::SubscriberRead, HELP, request.t("知识库", "Knowledge base")),
-    ];
-    let links = queues.into_iter().filter(|(permission, ..)| request.can(*permission));
-    page.button_row(|page| links.for_each(|(_, path, name)| page.links(vec![Cell::text(name).link(path)])));
+    if request.can(Permission::CallTake) {
+        let queues = Box::pin(queues(&request)).await;
+        page.columns(|page| {
+            page.waiting_work(queues);
+            page.everyday_tasks();
+        });
+    }
     let rows = CALLS.map(|(article, [said_zh, said_en], [zh, en])| {
         [Cell::text(request.t(said_zh, said_en)).link(format!("{HELP}/{article}")), Cell::text(request.t(zh, en))]
     });
     let table = Table::new([request.t("用户说", "The caller says"), request.t("处理步骤", "First steps")]);
     page.section(request.t("常见来电", "Common calls"), table.with_rows(rows));
     Ok(page.render(None))
+}
+
+/// Returns the name, the URL and the length of each queue of an agent. It asks no other province, so that the search
+/// field does not wait for one. The longest page of the API bounds each length.
+async fn queues(request: &PageRequest) -> Vec<(&'static str, &'static str, usize)> {
+    let api = request.api();
+    let count = async |view: &str| {
+        let found = api.call(work_orders::work_orders(&[("view", view), ("limit", "200")])).await;
+        found.map_or(0, |found| found.work_orders.len())
+    };
+    let mut queues = vec![
+        (request.t("我的工单", "My work orders"), "/service/work-orders?view=mine", count("mine").await),
+        (
+            request.t("待认领的工单", "Unassigned work orders"),
+            "/service/work-orders?view=unassigned",
+            count("unassigned").await,
+        ),
+    ];
+    if request.can(Permission::DisputeDecide) {
+        let name = request.t("升级至二线的工单", "Escalated work orders");
+        queues.push((name, "/service/work-orders?view=second_line", count("second_line").await));
+        let found = api.call(disputes::disputes(&[("view", "to_decide"), ("limit", "100")])).await;
+        let name = request.t("待裁定的争议", "Disputes to decide");
+        queues.push((name, "/service/disputes?view=to_decide", found.map_or(0, |found| found.disputes.len())));
+        let approvals: Vec<ApprovalResponse> = api.call(Request::at("GET", &["approvals"])).await.unwrap_or_default();
+        let decidable = approvals.iter().filter(|approval| approval.refusal.is_none()).count();
+        queues.push((request.t("复核待审事项", "Decide pending approvals"), PENDING_APPROVALS, decidable));
+    } else {
+        let name = request.t("待回电", "Call-backs");
+        queues.push((name, "/service/work-orders?view=call_backs", count("call_backs").await));
+    }
+    queues
 }

@@ -13,6 +13,7 @@ use mpss_pages::lang::Lang;
 use mpss_pages::notice;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{DISPUTES, MERCHANTS, ORDERS, RISK_CASES, SP_SUPPORT, SUBSCRIBERS, WORK_ORDERS};
+use mpss_pages::task::input::merchant;
 use mpss_pages::work_orders::{self, OPERATION, RATINGS, allows};
 use mpss_values::{
     EscalationReason, PhoneNumber, WorkOrderActionKind, WorkOrderCustomer, WorkOrderKind, WorkOrderStatus,
@@ -242,7 +243,7 @@ fn add_forms(page: &mut PageBuilder<'_>, row: &WorkOrderResponse, path: &str) {
         page.form(action_form(path, "close").field(rating).quiet(label));
     }
     if allows(row, WorkOrderActionKind::Assign) {
-        let assignee = input("assignee", lang.t("同事的用户名", "Colleague's user name")).required();
+        let assignee = work_orders::assignee().field(request, &request.form).required();
         page.heading(lang.t("转派给同事", "Assign to a colleague"));
         page.form(action_form(path, "assign").field(assignee).quiet(lang.t("转派", "Assign")));
     }
@@ -255,7 +256,7 @@ fn add_forms(page: &mut PageBuilder<'_>, row: &WorkOrderResponse, path: &str) {
             ));
         }
         let form = action_form(path, "link").field(input("order", lang.t("订单号", "Order ID")));
-        page.form(form.field(input("sp", lang.t("商户编号", "Merchant ID"))).quiet(lang.t("关联", "Link")));
+        page.form(form.field(merchant("sp").optional().field(request, &request.form)).quiet(lang.t("关联", "Link")));
     }
     if allows(row, WorkOrderActionKind::Escalate) {
         let suggested = row.handling.as_ref().and_then(|handling| handling.suggested_escalation);

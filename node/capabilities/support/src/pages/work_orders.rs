@@ -13,6 +13,7 @@ use mpss_pages::layout::china_time;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{SP_SUPPORT, WORK_ORDERS};
+use mpss_pages::task::input::merchant;
 use mpss_pages::work_orders::{self, entered};
 use mpss_values as values;
 use mpss_values::{AgentStatus, MerchantTopic, SecondLineResult, WorkOrderStatus};
@@ -281,8 +282,9 @@ fn render_form(request: &PageRequest, list: &str, problem: Option<&ApiProblem>) 
         .field(input("order", lang.t("订单号（选填）", "Order ID (optional)")));
     if is_staff {
         form = form.field(input("msisdn", lang.t("手机号码（内部工单不填）", "Phone number (none if internal)")));
-        form = form
-            .field(input("sp", lang.t("商户编号（商户业务必填）", "Merchant ID (required for a merchant request)")));
+        let given = if request.form.non_empty("kind").is_some() { &request.form } else { &request.query };
+        let seller = merchant("sp").optional().hint("类型为商户业务时必选。", "A merchant request needs one.");
+        form = form.field(seller.field(request, given));
     }
     let text = Field::text_area("text", lang.t("问题描述", "Description")).value(request.form.get("text"));
     page.form(form.field(text.required()).vertical().button(lang.t("提交", "Submit")));

@@ -3,15 +3,19 @@
 //! ```text
 //! ---
 //! topic: accounts
+//! readers: subscribers, sp
 //! keywords: words that readers search for
 //! ---
 //! # Title
 //!
 //! The first paragraph is the summary. A figure is a placeholder, such as {{refund_period}}.
 //! ```
+//!
+//! `readers` lists roles, and `subscribers` for a public article. Without that line, the article is public.
 
 use mpss_domain::accounts::Language;
 use mpss_domain::base::notation::file_text;
+use mpss_domain::staff::Role;
 
 use super::figures::{self, Figures};
 use super::markdown::{self, LocalLinks};
@@ -29,8 +33,9 @@ pub struct Topic {
 }
 
 impl Topic {
-    /// The six topics of the service manual, in the order in which they are listed.
+    /// The console's tasks and the six topics of the service manual, in the order in which they are listed.
     pub const ALL: &'static [Self] = &[
+        Self { name: "console", zh: "我的日常工作", en: "Your tasks" },
         Self { name: "basics", zh: "业务介绍", en: "Basics" },
         Self { name: "accounts", zh: "账户管理", en: "Accounts" },
         Self { name: "how-to", zh: "使用指南", en: "How to" },
@@ -46,6 +51,10 @@ pub struct Article {
     slug: String,
     language: Language,
     topic: &'static Topic,
+    /// True if subscribers may read the article.
+    is_public: bool,
+    /// The roles for which it is written.
+    roles: Vec<Role>,
     /// Plain text with placeholders, like `summary`.
     title: String,
     summary: String,
@@ -72,13 +81,15 @@ impl Article {
             return Err((1, "the file must start with a header between two lines `---`".to_owned()));
         }
         let (mut topic, mut keywords) = (None, "");
+        let mut readers = (true, Vec::new());
         let header_end = loop {
             let (number, line) = lines.next().ok_or_else(|| (1, "the header must end with `---`".to_owned()))?;
             match line.split_once(':').map(|(key, value)| (key.trim(), value.trim())) {
                 Some(("topic", name)) => topic = Some(topic_named(name).map_err(|reason| (number, reason))?),
+                Some(("readers", names)) => readers = readers_named(names).map_err(|reason| (number, reason))?,
                 Some(("keywords", words)) => keywords = words,
                 None if line.trim() == "---" => break number,
-                _ => return Err((number, "expected `topic: …`, `keywords: …` or `---`".to_owned())),
+                _ => return Err((number, "expected `topic: …`, `readers: …`, `keywords: …` or `---`".to_owned())),
             }
         };
         let topic = topic.ok_or_else(|| (header_end, "the header needs a line `topic: …`".to_owned()))?;
@@ -95,6 +106,8 @@ impl Article {
             slug: slug.to_owned(),
             language,
             topic,
+            is_public: readers.0,
+            roles: readers.1,
             title: title.to_owned(),
             summary: summary.to_owned(),
             body,
@@ -119,6 +132,30 @@ impl Article {
     #[must_use]
     pub const fn topic(&self) -> &'static Topic {
         self.topic
+    }
+
+    /// Returns `true` if subscribers may read the article.
+    #[must_use]
+    pub const fn is_public(&self) -> bool {
+        self.is_public
+    }
+
+    /// Returns `true` if a user with `roles` may open the article. A subscriber has no roles.
+    #[must_use]
+    pub fn is_readable_by(&self, roles: &[Role]) -> bool {
+        self.is_public || self.is_written_for(roles)
+    }
+
+    /// Returns `true` if the lists and the search of a user with `roles` include the article. Of the console's users,
+    /// only customer service gets the subscribers' articles there.
+    #[must_use]
+    pub fn is_listed_for(&self, roles: &[Role]) -> bool {
+        let serves_subscribers = roles.iter().any(|role| matches!(role, Role::Service1 | Role::Service2));
+        self.is_written_for(roles) || (self.is_public && (roles.is_empty() || serves_subscribers))
+    }
+
+    fn is_written_for(&self, roles: &[Role]) -> bool {
+        self.roles.iter().any(|role| roles.contains(role))
     }
 
     /// Returns the title as plain text.
@@ -149,6 +186,17 @@ impl Article {
     pub(super) const fn index(&self) -> &Index {
         &self.index
     }
+}
+
+/// Parses a list of readers into whether it has the subscribers, and its roles.
+fn readers_named(names: &str) -> Result<(bool, Vec<Role>), String> {
+    const SUBSCRIBERS: &str = "subscribers";
+    let (public, roles): (Vec<_>, Vec<_>) = names.split(',').map(str::trim).partition(|name| *name == SUBSCRIBERS);
+    let roles = roles.into_iter().map(|name| Role::OF_USERS.into_iter().find(|role| role.name() == name));
+    let roles = roles.collect::<Option<_>>().ok_or_else(|| {
+        format!("a reader must be one of {SUBSCRIBERS}, {}", Role::OF_USERS.map(|role| role.name()).join(", "))
+    })?;
+    Ok((!public.is_empty(), roles))
 }
 
 fn topic_named(name: &str) -> Result<&'static Topic, String> {

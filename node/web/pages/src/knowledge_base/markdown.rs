@@ -6,9 +6,9 @@ use pulldown_cmark::{Event, HeadingLevel, Options, Parser, Tag, TagEnd};
 /// The paths to which an article may link on the site that shows it. Any other link becomes text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LocalLinks {
-    /// Every path; for the subscriber portal.
+    /// Every path; for an article on the site of its readers.
     All,
-    /// Only other articles; for the console, which lacks the subscribers' pages.
+    /// Only other articles; for a public article in the console, which lacks the subscribers' pages.
     Articles,
 }
 

@@ -9,6 +9,7 @@ use std::sync::{Arc, LazyLock};
 use std::{fs, io};
 
 use mpss_domain::accounts::Language;
+use mpss_domain::staff::Role;
 
 mod article;
 mod figures;
@@ -34,6 +35,11 @@ macro_rules! sources {
 
 /// The shipped articles, in the order in which they are listed.
 const SOURCES: &[(&str, &str, &str)] = sources! {
+    "check-a-caller" "read-a-statement" "freeze-or-close-for-a-caller" "handle-work-orders"
+    "replace-a-node" "change-a-policy" "change-fees" "day-end-close"
+    "settle-and-pay-out" "admit-a-merchant" "review-products" "manage-users"
+    "decide-a-risk-case" "use-the-blocklist" "report-to-the-regulator" "search-the-audit-log"
+    "refund-an-order" "sell-in-a-shop" "handle-an-alarm" "approve-a-request"
     "what-is-mobile-payment" "roaming" "product-availability" "order-statuses"
     "open-account" "account-kinds" "real-name" "limits" "frozen-account" "close-account"
     "bank-card" "phone-bill" "corporate-pay"
@@ -123,27 +129,31 @@ impl KnowledgeBase {
         versions.min_by_key(|article| article.language() != language)
     }
 
-    /// Returns every article as [`Self::find`] does: the shipped slugs first, and then those that the operator has added.
+    /// Returns the articles that are listed for a user with `roles`, or for a subscriber if there are none, as
+    /// [`Self::find`] does: the shipped slugs first, and then those that the operator has added.
     #[must_use]
-    pub fn articles(&self, language: Language) -> Vec<&Article> {
+    pub fn articles(&self, language: Language, roles: &[Role]) -> Vec<&Article> {
         let mut slugs: Vec<&str> = SOURCES.iter().map(|(slug, ..)| *slug).collect();
         for article in self.own.iter() {
             if !slugs.contains(&article.slug()) {
                 slugs.push(article.slug());
             }
         }
+        // The readers of the two languages may differ, and the search reads both.
+        let is_listed = |slug: &str, language| self.find(slug, language).is_some_and(|it| it.is_listed_for(roles));
+        slugs.retain(|slug| is_listed(slug, Language::Chinese) && is_listed(slug, Language::English));
         slugs.into_iter().filter_map(|slug| self.find(slug, language)).collect()
     }
 
     /// Returns the articles that match `query` best, in `language`. The query may be in either language.
     #[must_use]
-    pub fn search(&self, query: &str, language: Language) -> Vec<&Article> {
+    pub fn search(&self, query: &str, language: Language, roles: &[Role]) -> Vec<&Article> {
         let terms = search::query_terms(query);
         let [chinese, english] = [Language::Chinese, Language::English].map(|searched| {
-            search::scores(&Vec::from_iter(self.articles(searched).into_iter().map(Article::index)), &terms)
+            search::scores(&Vec::from_iter(self.articles(searched, roles).into_iter().map(Article::index)), &terms)
         });
         let scores = chinese.into_iter().zip(english).map(|(chinese, english)| chinese.max(english));
-        let mut found: Vec<(u32, &Article)> = scores.zip(self.articles(language)).collect();
+        let mut found: Vec<(u32, &Article)> = scores.zip(self.articles(language, roles)).collect();
         found.sort_by_key(|(score, _)| Reverse(*score));
         let least = found.first().map_or(0, |(best, _)| best / search::SCORE_RATIO_MAX).max(1);
         found.retain(|(score, _)| *score >= least);

@@ -39,6 +39,10 @@ fn shipped_files_are_valid_and_agree_between_the_languages() {
     for &(slug, zh, en) in SOURCES {
         let [chinese, english] = [Chinese, English].map(|language| base.find(slug, language).unwrap());
         assert_eq!(chinese.topic(), english.topic(), "{slug}");
+        for role in Role::OF_USERS {
+            assert_eq!(chinese.is_listed_for(&[role]), english.is_listed_for(&[role]), "{slug}");
+        }
+        assert_eq!([chinese.is_public(), english.is_public()], [chinese.topic().name != "console"; 2], "{slug}");
         assert_eq!(placeholders(zh), placeholders(en), "{slug}");
         assert_eq!(targets(chinese), targets(english), "{slug}");
         assert!(en.is_ascii() && !chinese.title(&Figures::default()).is_ascii(), "{slug}");
@@ -105,13 +109,37 @@ fn search_puts_the_right_article_first() {
         ("daily limit", "limits"),
     ] {
         for language in [Chinese, English] {
-            let found = base.search(query, language);
+            let found = base.search(query, language, &[]);
             assert_eq!(found.first().map(|first| (first.slug(), first.language())), Some((slug, language)), "{query}");
         }
     }
     for query in ["", "？", "how do I", "量子力学", "zebra"] {
-        assert!(base.search(query, English).is_empty(), "{query}");
+        assert!(base.search(query, English, &[]).is_empty(), "{query}");
     }
+}
+
+#[test]
+fn search_finds_the_tasks_of_the_readers_role() {
+    let base = KnowledgeBase::default();
+    for (role, queries, slug) in [
+        (Role::Operator, ["更换节点", "replace node"], "replace-a-node"),
+        (Role::Operator, ["修改限额", "change a limit"], "change-a-policy"),
+        (Role::Finance, ["手续费", "fees"], "change-fees"),
+        (Role::Finance, ["日终轧账", "day-end close"], "day-end-close"),
+        (Role::Reviewer, ["商户入网", "admit merchant"], "admit-a-merchant"),
+        (Role::Security, ["新增人员", "add user"], "manage-users"),
+        (Role::Compliance, ["黑名单", "blocklist"], "use-the-blocklist"),
+        (Role::Auditor, ["审计日志", "audit log"], "search-the-audit-log"),
+        (Role::Service1, ["怎么绑卡", "link a bank card"], "bank-card"),
+        (Role::Service1, ["核验身份", "check identity"], "check-a-caller"),
+        (Role::Sp, ["验票", "check ticket"], "sell-in-a-shop"),
+    ] {
+        for query in queries {
+            assert_eq!(base.search(query, Chinese, &[role]).first().map(|first| first.slug()), Some(slug), "{query}");
+        }
+    }
+    assert!(base.articles(Chinese, &[Role::Operator]).iter().all(|article| !article.is_public()));
+    assert!(base.articles(Chinese, &[]).iter().all(|article| article.is_public()));
 }
 
 #[test]
@@ -129,12 +157,12 @@ fn operators_files_replace_one_language_and_add_articles() {
 
     assert_eq!(base.find("contact-us", Chinese).unwrap().title(&figures), "联系我们");
     assert_eq!(base.find("contact-us", English).unwrap().title(&figures), "Contact us");
-    assert_eq!(base.articles(English).len(), SOURCES.len() + 1);
-    let added = base.search("天河路", English)[0];
+    assert_eq!(base.articles(English, &[]).len(), KnowledgeBase::default().articles(English, &[]).len() + 1);
+    let added = base.search("天河路", English, &[])[0];
     assert_eq!((added.slug(), added.language(), added.topic().name), ("outlets", Chinese, "basics"));
     assert_eq!(added.summary(&figures), "天河路网点在 24 小时内答复。");
     let finds_contact =
-        |base: &KnowledgeBase| base.search("热线", Chinese).iter().any(|hit| hit.slug() == "contact-us");
+        |base: &KnowledgeBase| base.search("热线", Chinese, &[]).iter().any(|hit| hit.slug() == "contact-us");
     assert!(finds_contact(&KnowledgeBase::default()) && !finds_contact(&base), "the replaced text is not searched");
 }
 
@@ -144,7 +172,8 @@ fn invalid_file_is_reported_with_its_name_and_line() {
     for (content, expected) in [
         (b"# Title\n\nText".to_vec(), "line 1: the file must start with a header"),
         (b"---\ntopic: other\n".to_vec(), "line 1: the header must end"),
-        (b"---\ntopic: news\n---\n".to_vec(), "line 2: the topic must be one of basics, accounts"),
+        (b"---\ntopic: news\n---\n".to_vec(), "line 2: the topic must be one of console, basics"),
+        (b"---\nreaders: finance, boss\n---\n".to_vec(), "line 2: a reader must be one of subscribers, operator"),
         (b"---\ntopic: other\ntitle: A\n---\n".to_vec(), "line 3: expected `topic"),
         (b"---\n---\n# Title\nText".to_vec(), "line 2: the header needs"),
         (b"---\ntopic: other\n---\n\nText".to_vec(), "line 5: expected the title"),

@@ -1,14 +1,61 @@
-//! Labels of the enumerations of work orders and disputes.
+//! Labels of the enumerations of work orders, disputes and the other records that agents explain.
 
 use mpss_values::{
-    DisputeEvent, DisputeGround, DisputeOutcome, DisputeParty, DisputeReason, DisputeStatus, EscalationReason,
-    MerchantTopic, SmsTopic, WorkOrderChannel, WorkOrderDeadline, WorkOrderEntryKind, WorkOrderKind, WorkOrderQueue,
+    AwardStatus, BindingRequestStatus, DisputeEvent, DisputeGround, DisputeOutcome, DisputeParty, DisputeReason,
+    DisputeStatus, EscalationReason, MerchantTopic, PrizeStatus, PrizeWaitReason, SmsTopic, TopUpStatus,
+    TransferStatus, WorkOrderChannel, WorkOrderDeadline, WorkOrderEntryKind, WorkOrderKind, WorkOrderQueue,
     WorkOrderStatus,
 };
 
 use super::choice_labels;
 
 choice_labels! {
+    TransferStatus {
+        AwaitingConfirmation "待付款人确认" "Awaiting confirmation";
+        Debiting "扣款中" "Debiting";
+        Crediting "入账中" "Crediting";
+        Completed "已到账" "Completed" Good;
+        Returned "已退回" "Returned" Warn;
+        ..Unrecognized
+    }
+    TopUpStatus {
+        Checking "验卡中" "Checking the card";
+        Using "核销充值卡中" "Redeeming the card";
+        Pending "等待银行答复" "Waiting for the bank";
+        Capturing "银行扣款中" "Debiting the bank card";
+        Credited "已到账" "Credited" Good;
+        Refused "充值失败" "Refused" Bad;
+        ..Unrecognized
+    }
+    BindingRequestStatus {
+        Waiting "等待银行受理" "Waiting for the bank";
+        Acknowledged "银行已受理" "Received by the bank";
+        Bound "银行已同意" "Accepted by the bank" Good;
+        Refused "银行已拒绝" "Refused" Bad;
+        Expired "已过期" "Expired" Warn;
+        ..Unrecognized
+    }
+    AwardStatus {
+        AwaitingApproval "待复核" "Awaiting approval" Warn;
+        Crediting "入账中" "Crediting";
+        Accepted "归属省已受理" "Accepted by the home province" Good;
+        Rejected "已驳回" "Rejected" Bad;
+        Returned "已退回奖池" "Returned to the pool" Warn;
+        ..Unrecognized
+    }
+    PrizeStatus {
+        Waiting "待入账" "Waiting" Warn;
+        Paying "入账中" "Being paid";
+        Paid "已到账" "Paid" Good;
+        InDoubt "结果待核实" "In doubt" Warn;
+        Refused "入账被拒" "Refused" Bad;
+        ..Unrecognized
+    }
+    PrizeWaitReason {
+        ForAccount "开户或解冻后自动入账" "Credited when an account is opened or unfrozen";
+        ForBalanceLimit "入账后将超过余额上限" "It would exceed the balance limit";
+        ..Unrecognized
+    }
     WorkOrderKind {
         Question "咨询" "Question";
         Complaint "投诉" "Complaint";

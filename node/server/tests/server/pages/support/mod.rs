@@ -1,5 +1,6 @@
 //! Tests of the pages of customer service.
 
+mod accounts;
 mod disputes;
 mod recovery;
 mod subscriber_view;

@@ -62,8 +62,9 @@ async fn subscriber_resets_the_password_alone_and_through_an_agent() {
     );
     let today = site.node.context.replica.read(|state| state.now().business_day().to_string());
     let about = [("msisdn", number.as_str()), ("back", page.as_str())];
+    let questions = format!("/tasks/check_identity?msisdn={number}");
     let wrong = [about, [("opening_month", "2020-01"), ("id_document_end", "002X")]].concat();
-    let refused = agent.submit(&page, "/operations/check_identity", &wrong).await;
+    let refused = agent.submit(&questions, "/tasks/check_identity", &wrong).await;
     refused.assert_error(422, "identity_not_proved");
     for part in ["Failed checks by phone today: ", " of 5. ", "Ask at least two questions", "value=\"2020-01\""] {
         assert!(refused.text.contains(part), "{part}: {}", refused.text);
@@ -71,9 +72,13 @@ async fn subscriber_resets_the_password_alone_and_through_an_agent() {
     assert!(!refused.text.contains("value=\"002X\""), "{}", refused.text);
     refill_rate_limits().await;
     let answers = [about, [("opening_month", &today[..7]), ("id_document_end", "002X")]].concat();
-    let checked = agent.submit(&page, "/operations/check_identity", &answers).await;
+    let checked = agent.submit(&questions, "/tasks/check_identity", &answers).await;
+    assert_eq!(checked.status, StatusCode::SEE_OTHER, "{}", checked.text);
     agent.assert_contains(&checked.location, &["Request a password reset", "You have verified the caller"]).await;
-    let approval = agent.submit(&page, "/operations/reset_password", &about).await.location;
+    let requested =
+        agent.submit(&format!("/tasks/reset_password?msisdn={number}"), "/tasks/reset_password", &about).await;
+    assert_eq!(requested.status, StatusCode::SEE_OTHER, "{}", requested.text);
+    let approval = requested.location;
     refill_rate_limits().await;
     let mut checker = site.staff_user("chen").await;
     checker.assert_contains(&page, &["caller is not verified"]).await;
@@ -88,7 +93,7 @@ async fn subscriber_resets_the_password_alone_and_through_an_agent() {
     refill_rate_limits().await;
     subscriber.sign_in(local(1), NEW_PASSWORD).await;
     let report = [about.as_slice(), &[("caller_number", "13900000001")]].concat();
-    agent.submit(&page, "/operations/report_loss", &report).await;
+    agent.submit(&page, "/tasks/report_loss", &report).await;
     agent.assert_contains(&page, &["139****0001", "SIM not replaced"]).await;
     subscriber.get("/accounts").await.assert_error(401, "not_signed_in");
     subscriber.sign_in(local(1), NEW_PASSWORD).await.assert_error(422, "loss_reported");
