@@ -96,7 +96,7 @@ const DEBITS: Unit = Count(["笔", ""]);
 const PIECES: Unit = Count(["个", ""]);
 const ENTRIES: Unit = Count(["条", ""]);
 const PERSONS: Unit = Count(["人", ""]);
-const POINTS: Unit = Count(["分", "points"]);
+const POINTS: Unit = Count(["个积分", "points"]);
 const FACTOR: Unit = Count(["倍", "times"]);
 const PERCENT: Unit = Count(["%", "%"]);
 const HOUR: Unit = Count(["点", "o'clock"]);
@@ -222,8 +222,8 @@ pub(crate) const TOPICS: &[Topic] = &[
             group("automatic_limits", "计分", "Score", &[
                 key("window_days", DAYS, "消费和密码锁定的统计期", "Period of purchases and locks"),
                 key("months_max", POINTS, "开户时长最高得分", "Most points for the account's age")
-                    .hint("每满一个月得 1 分。", "Each full month gives one point."),
-                key("purchases_per_point", DEBITS, "每得 1 分所需消费笔数", "Purchases per point"),
+                    .hint("每满一个月得 1 个积分。", "Each full month gives one point."),
+                key("purchases_per_point", DEBITS, "每个积分所需消费笔数", "Purchases per point"),
                 key("purchase_points_max", POINTS, "消费最高得分", "Most points for purchases"),
                 key("lock_points", POINTS, "密码每锁定一天扣分", "Deduction for a day with a lock"),
                 key("case_points", POINTS, "每起已确认风险事件扣分", "Deduction for a confirmed risk case"),
