@@ -8,7 +8,8 @@ import urllib.request
 import pytest
 
 from support.browser import Browser
-from support.checks import TIMEOUT, expect, until
+from support.checks import TIMEOUT, CheckFailed, expect, until
+from support.crawl import crawl, shape_of
 from support.processes import DemoProcess, Process, toml_lines
 
 # The present is a Monday, so the history has a weekend.
@@ -28,12 +29,14 @@ ROLES = {
     "compliance": ("/compliance/cases", "2850.00 yuan to one payee"),
     "compliance-checker": ("/compliance/blocklist", "公安机关协查"),
     "security": ("/users", "zhang"),
+    "security-checker": ("/users", "zhang"),
     "auditor": ("/audit", "Audit log"),
     "merchant": ("/sp/products", "珠江夜游"),
     "company": ("/corporate/my/statements", "181.20"),
     "subscriber": ("/", "Available balance"),
     "traveller": ("/", "Available balance"),
 }
+WALLETS = ("subscriber", "roaming", "traveller")
 
 
 class Visit:
@@ -123,6 +126,64 @@ def test_start_page_is_live_and_accessible(visit, workdir, screenshots):
         expect("the violations", browser.violations(), [])
     finally:
         browser.close()
+
+
+def test_story_leads_from_a_roaming_purchase_to_a_failover(visit):
+    browser, password = visit.browser, visit.read("#password")
+    before = visit.balance_fen("traveller")
+
+    def take_next_step(label):
+        visit.reload_until(label, lambda: any(label in link.text for link in browser.find("#next-step")))
+        browser.follow(label)
+
+    browser.open(visit.url)
+    browser.follow("Buy as")
+    browser.submit("form[action$='/buy']", payment_password=password)
+    take_next_step("Open her wallet")
+    expect("the debit in Beijing", before - int(re.sub(r"\D", "", browser.one(".wallet .sum").text)), 6_800)
+    take_next_step("Reverse as an agent")
+    browser.open(browser.attribute("main a[href*='/reverse_order']", "href"))
+    browser.submit("main form[method=post]", reason="停航")
+    take_next_step("Approve as the checker")
+    browser.press("main button[value=approve]")
+    take_next_step("Kill Beijing's leader")
+    browser.press("#story form button")
+    browser.wait_for_text("took over after")
+    expect("the steps that are done", len(browser.find("#story .done")), 4)
+    browser.screenshot("demo-story")
+    browser.press("#story form[action$='/start'] button")
+    until("the balance is restored", TIMEOUT, lambda: visit.balance_fen("traveller") == before)
+
+
+@pytest.fixture(scope="module")
+def crawls(visit):
+    """The pages and the faults that each role meets."""
+    visit.browser.open(visit.url)
+    return {link.get_attribute("data-role"): crawl(link.get_attribute("href")) for link in visit.browser.find("[data-role]")}
+
+
+def test_pages_of_every_role_have_no_broken_link_json_or_english(crawls):
+    expect("the faults", {fault: url for _, faults in crawls.values() for fault, url in faults.items()}, {})
+    expect("the roles whose crawl has ended early", [role for role, (pages, _) in crawls.items() if len(pages) < 10], [])
+
+
+@pytest.mark.full
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 700)])
+def test_pages_of_every_role_fit_the_screen_and_are_accessible(crawls, workdir, screenshots, width, height):
+    kinds = {(role in WALLETS, shape_of(url)[0]): url for role, (pages, _) in crawls.items() for url in reversed(pages)}
+    browser, faults = Browser(workdir, width, height, "zh", screenshots, has_scripts=True), {}
+    try:
+        for (_, path), url in kinds.items():
+            try:
+                browser.open(url)
+                browser.screenshot(re.sub(r"\W+", "-", path))
+                expect("the violations", browser.violations(), [])
+            except CheckFailed as error:
+                faults[path] = str(error)
+    finally:
+        browser.close()
+    expect("the faults", faults, {})
 
 
 def test_each_role_signs_in_and_finds_its_history(visit):

@@ -268,5 +268,6 @@ fn times(percent: u64) -> String {
 /// Writes figures as JSON.
 pub(super) fn write(figures: &impl Serialize, path: &Path) -> Result<(), Failure> {
     let text = serde_json::to_string_pretty(figures).expect("the report is JSON");
-    std::fs::write(path, text + "\n").map_err(|error| Failure::usage(format!("--json-report {}: {error}", path.display())))
+    std::fs::write(path, text + "\n")
+        .map_err(|error| Failure::usage(format!("--json-report {}: {error}", path.display())))
 }

@@ -33,6 +33,7 @@ const SALES_SHOWN: usize = 7;
 pub(super) async fn run(nation: &Nation, timeline: &Timeline, printer: &mut Printer) {
     let mut days = Days { nation, first_day: timeline.first_day(), open_day: timeline.first_day(), turn: 0 };
     let history = Box::pin(days.add_history(timeline)).await;
+    nation.view.lock().story.opened_at = Some(nation.cluster.now());
     days.resume(history, printer);
     let everyday: Vec<_> = nation.shop.products.iter().filter(|product| product.price <= EVERYDAY_PRICE_MAX).collect();
     // Most roles see Guangdong, so its local products sell three times as often.

@@ -32,6 +32,7 @@ mod proxy;
 mod roles;
 mod service;
 mod shop;
+mod story;
 mod subscribers;
 mod watch;
 mod web;
@@ -116,7 +117,7 @@ async fn open(
         tokio::spawn(mpss_partners::serve(listener, proxy::router(nation.clone(), index)?, ended.clone()));
     }
     printer.heading(format!("Open {}/", nation.start_url));
-    printer.line("  One click signs you in as staff, a merchant, a company or a subscriber.");
+    printer.line("  Buy while roaming, see the debit at home, reverse it and kill a leader; then try any role.");
     printer.line("  A week of history is being added.");
     printer.line(format!("  Data and logs are in {}. Ctrl-C ends it.", nation.cluster.dir().display()));
     let days = Box::pin(days::run(&nation, timeline, printer));

@@ -10,6 +10,7 @@ use serde_json::json;
 use tokio::sync::Notify;
 
 use super::shop::Shop;
+use super::story::Story;
 use super::subscribers::Subscriber;
 use crate::command_line::Failure;
 use crate::demo::cluster::DemoCluster;
@@ -72,6 +73,7 @@ pub(super) struct Nation {
 #[derive(Default)]
 pub(super) struct View {
     pub(super) phase: Phase,
+    pub(super) story: Story,
     /// The last day that all provinces have closed and reconciled.
     pub(super) closed_day: Option<BusinessDay>,
     /// The day whose file from the ISMP is withheld.

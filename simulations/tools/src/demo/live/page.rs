@@ -331,7 +331,8 @@ fn voice_command(nation: &Nation, lang: Lang) -> Option<(&'static str, String, S
     let program = program.display();
     let config = config.display();
     let from = &caller.msisdn;
-    let command = format!("'{program}' simulate voice --node-url https://{} --config '{config}' --msisdn {from}", node.sp);
+    let command =
+        format!("'{program}' simulate voice --node-url https://{} --config '{config}' --msisdn {from}", node.sp);
     let name =
         lang.t("拨打语音菜单（在终端运行，每行输入一次按键）", "Voice call (run it in a terminal; one entry per line)");
     Some(("voice", name.to_owned(), command))

@@ -34,6 +34,7 @@ use serde::Deserialize;
 
 use super::nation::Nation;
 use super::roles::{DemoRole, Identity, ROLES};
+use super::story;
 use super::web::{self, LANGUAGE_COOKIE, RoleLink};
 use crate::command_line::{Failure, error_chain};
 use crate::demo::cluster::province;
@@ -82,6 +83,8 @@ struct Bar<'a> {
     start_url: &'a str,
     roles: Vec<RoleLink>,
     current: &'static str,
+    /// The label and the URL of the story's next step, while the user is in the middle of it.
+    next_step: Option<(String, String)>,
     phone: Option<Phone>,
 }
 
@@ -224,7 +227,12 @@ impl Proxy {
             Phone { password, msisdn, inbox_url, last_sms }
         });
         let roles = web::role_links(&nation.role_urls, lang);
-        let bar = Bar { lang, start_url: &nation.start_url, roles, current: self.role.key, phone };
+        let steps = story::steps(nation, lang);
+        let next_action = steps[0].is_done.then(|| steps.into_iter().find(|step| !step.is_done)?.action).flatten();
+        // A form of the start page cannot be sent from another origin.
+        let next_step = next_action
+            .map(|action| (action.label, if action.is_form { format!("{}/", nation.start_url) } else { action.url }));
+        let bar = Bar { lang, start_url: &nation.start_url, roles, current: self.role.key, next_step, phone };
         page.replacen("</head>", "<link rel=\"stylesheet\" href=\"/demo/style.css\">\n</head>", 1).replacen(
             "<header",
             &format!("{}\n<header", bar.render().unwrap_or_default()),

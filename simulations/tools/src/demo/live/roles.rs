@@ -30,7 +30,7 @@ pub(super) struct DemoRole {
 }
 
 /// All roles, in the order in which they are shown.
-pub(super) const ROLES: [DemoRole; 19] = [
+pub(super) const ROLES: [DemoRole; 20] = [
     DemoRole {
         key: "operator",
         province: 44,
@@ -123,6 +123,13 @@ pub(super) const ROLES: [DemoRole; 19] = [
         purpose: ["用户、角色和令牌", "Users, roles and tokens"],
     },
     DemoRole {
+        key: "security-checker",
+        province: 44,
+        identity: Identity::Staff("cao", Role::Security),
+        name: ["安全复核", "Security checker"],
+        purpose: ["复核新增人员和角色变更", "Approves new users and changes of roles"],
+    },
+    DemoRole {
         key: "auditor",
         province: 44,
         identity: Identity::Staff("yang", Role::Auditor),
@@ -154,14 +161,14 @@ pub(super) const ROLES: [DemoRole; 19] = [
         key: "roaming",
         province: 44,
         identity: Identity::Visitor(TRAVELLER),
-        name: ["漫游购物", "Roaming visitor"],
-        purpose: ["北京用户李娜在广东购物", "李娜 from Beijing buys in Guangdong"],
+        name: ["未登录的访客", "Guest"],
+        purpose: ["李娜不登录，在广东的网站购物", "李娜 buys on Guangdong's site without signing in"],
     },
     DemoRole {
         key: "traveller",
         province: 11,
         identity: Identity::Subscriber(TRAVELLER),
         name: ["北京用户", "Beijing wallet"],
-        purpose: ["李娜在归属省查看扣款", "李娜 sees the debit at home"],
+        purpose: ["李娜：在广东漫游，在北京扣款", "李娜 roams in Guangdong and pays at home"],
     },
 ];

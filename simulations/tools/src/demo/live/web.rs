@@ -7,8 +7,12 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use mpss_client::encoded;
 use mpss_pages::lang::Lang;
 use mpss_portal::embed::CONSOLE_CSS;
+
+use super::nation::Nation;
+use super::roles::ROLES;
 
 /// The cookie with the language. Cookies ignore ports, so all roles share it.
 pub(super) const LANGUAGE_COOKIE: &str = "mpss-lang";
@@ -26,13 +30,19 @@ pub(super) struct RoleLink {
 
 /// Returns the links to all roles, whose proxies are at `role_urls`.
 pub(super) fn role_links(role_urls: &[String], lang: Lang) -> Vec<RoleLink> {
-    let links = super::roles::ROLES.into_iter().zip(role_urls).map(|(role, url)| RoleLink {
+    let links = ROLES.into_iter().zip(role_urls).map(|(role, url)| RoleLink {
         key: role.key,
         url: format!("{url}/demo/enter"),
         name: lang.t(role.name[0], role.name[1]),
         purpose: lang.t(role.purpose[0], role.purpose[1]),
     });
     links.collect()
+}
+
+/// Returns the link that signs in as the role `key` and opens `path`.
+pub(super) fn role_url(nation: &Nation, key: &str, path: &str) -> String {
+    let url = ROLES.iter().zip(&nation.role_urls).find(|(role, _)| role.key == key).map_or("", |(_, url)| url);
+    format!("{url}/demo/enter?next={}", encoded(path))
 }
 
 /// Adds the style sheets to `router`, and admits only the pages of this machine's browser.
