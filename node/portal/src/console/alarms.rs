@@ -9,8 +9,7 @@ use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::ALARMS;
-
-use super::subjects;
+use mpss_pages::subjects;
 
 /// The tabs: state, value of `tab` in the query, Chinese and English label.
 const TABS: [(AlarmState, &str, &str, &str); 3] = [
@@ -98,7 +97,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         let cells = [
             severity_badge(request.lang, alarm.severity),
             title.link(format!("{}/{}", runbook::PATH, alarm.name)),
-            Cell::with_code(subjects::name(request, &alarm.object)),
+            Cell::with_code(subjects::of_alarm(request, &alarm.object)),
             Cell::time(alarm.since),
             Cell::count(alarm.count).caption(if alarm.flapping { request.t("频繁闪断", "flapping") } else { "" }),
             Cell::text(numbers(&alarm.nodes)),
@@ -158,10 +157,15 @@ pub(super) async fn show_runbook(request: PageRequest) -> PageResult {
     {
         let raised = all.alarms.iter().filter(|alarm| alarm.name == rule.name && alarm.state != AlarmState::Cleared);
         let rows = raised.map(|alarm| {
-            let line = format!("`{}`", format!("{}: {}", alarm.object, alarm.description).replace('`', ""));
-            [Cell::with_code(subjects::name(&request, &alarm.object)), Cell::time(alarm.since), Cell::with_code(line)]
+            let line = format!("`{}`", alarm.description.replace('`', ""));
+            [
+                Cell::with_code(subjects::of_alarm(&request, &alarm.object)),
+                Cell::time(alarm.since),
+                Cell::with_code(line),
+            ]
         });
-        let table = Table::new(request.t(["对象", "开始时间", "节点日志原文"], ["Object", "Since", "The node's log"]));
+        let table =
+            Table::new(request.t(["对象", "开始时间", "告警描述（英文原文）"], ["Object", "Since", "Description"]));
         page.section(request.t("当前告警", "Raised now"), table.with_rows(rows));
     }
     page.links(vec![Cell::text(request.t("全部告警", "All alarms")).link(ALARMS)]);

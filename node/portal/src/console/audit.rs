@@ -19,11 +19,11 @@ use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::AUDIT;
+use mpss_pages::subjects;
 use mpss_values::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::subjects;
 use crate::change_cells;
 
 /// Number of records that one request of the API reads.

@@ -12,9 +12,9 @@ use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{AUDIT, CHANGES};
+use mpss_pages::subjects;
 
 use super::audit::{Record, action_title};
-use super::subjects;
 use crate::change_cells;
 
 /// Returns the changes, with `latest` from all pages.

@@ -9,9 +9,9 @@ use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::CLUSTER;
+use mpss_pages::subjects::{queue_name, system_name};
 
 use super::health::{Group, Replica, days_left, link_status, since, since_caption};
-use super::subjects::{queue_name, system_name};
 
 /// An item that has waited this long in a queue is highlighted, in ms.
 const OLD_ITEM_MS: u64 = 300_000;

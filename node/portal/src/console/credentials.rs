@@ -11,11 +11,12 @@ use mpss_pages::labels::role_name;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{AUDIT, KEYS, MERCHANTS, TOKENS, USERS};
+use mpss_pages::subjects;
 use mpss_values::UserStatus;
 
 use super::changes::{self, LastChanges};
+use super::health;
 use super::tasks::role_summary;
-use super::{health, subjects};
 
 fn role_names(lang: Lang, names: &[impl ToString]) -> String {
     let held = Role::ALL.into_iter().filter(|role| names.iter().any(|name| name.to_string() == role.name()));

@@ -9,6 +9,7 @@ use mpss_pages::builder::{Cell, Table, Tone};
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::request::PageRequest;
+use mpss_pages::subjects::certificate_name;
 use mpss_values::{ReplicaCondition, ReplicaRole};
 use serde::Deserialize;
 
@@ -115,12 +116,7 @@ impl Group {
         ];
         Table::new(headings).with_rows(all.into_iter().map(|(node, certificate)| {
             [
-                Cell::text(match certificate.name.as_str() {
-                    "node" => lang.t("节点证书", "Node"),
-                    "province" => lang.t("省级 CA 证书", "Province's CA"),
-                    "root" => lang.t("全国根证书", "National root"),
-                    other => other,
-                }),
+                Cell::text(certificate_name(lang, &certificate.name)),
                 Cell::count(node),
                 Cell::time(mpss_domain::LogTime(certificate.valid_from_ms)),
                 Cell::time(mpss_domain::LogTime(certificate.expires_at_ms)),

@@ -1,6 +1,6 @@
 //! The console's pages for monitoring and administration (source §9.1, §11).
 //!
-//! Apart from acknowledging alarms, these pages only read. Their buttons lead to the forms in [`crate::operations`].
+//! Apart from acknowledging alarms, these pages only read. Their buttons lead to the forms of [`mpss_pages::task`].
 
 use mpss_pages::page::Page;
 use mpss_pages::routes::{
@@ -29,7 +29,6 @@ pub(crate) mod sales;
 mod search;
 mod service_levels;
 mod statistics;
-pub(crate) mod subjects;
 pub(crate) mod subscriber;
 pub(crate) mod tasks;
 mod trace;

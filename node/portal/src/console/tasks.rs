@@ -149,8 +149,8 @@ fn user_tasks() -> Vec<Task> {
         Task::new("invite_user", "重置登录", "Reset the sign-in")
             .subject(user())
             .intro(
-                "用于忘记密码、更换手机、邀请过期或恢复已停用的人员。提交后生成新的邀请链接。",
-                "Use this for a forgotten password, a new phone, an expired invitation or a suspended user. It makes a new invitation.",
+                "用于忘记密码、更换或丢失手机（无法获取动态码）、邀请过期或恢复已停用的人员。提交后生成新的邀请链接。",
+                "Use this for a forgotten password, a lost authenticator, an expired invitation or a suspended user. It makes a new invitation.",
             )
             .warning(
                 "复核通过后，该人员的密码、会话和令牌全部失效，须重新激活。",
@@ -370,7 +370,7 @@ fn number_tasks() -> Vec<Task> {
             .replaces_nothing()
             .inputs([plan()])
             .finish(|body, scope| {
-                                    body["epoch"] = scope.request.read_local(Permission::BooksRead, |state| Some(state.plan().epoch + 1)).into();
+                body["epoch"] = scope.request.read_local(Permission::BooksRead, |state| Some(state.plan().epoch + 1)).into();
                 Ok(())
             }),
         Task::new("upload_port_file", "导入携号转网文件", "Import ported numbers")

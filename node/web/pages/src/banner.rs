@@ -5,10 +5,12 @@ use mpss_core::context::Context;
 use mpss_domain::alarms::Severity;
 use mpss_domain::staff::{Permission, Principal};
 
-use crate::labels::{Tone, province_name};
+use crate::labels::Tone;
 use crate::lang::Lang;
 use crate::layout::Notice;
+use crate::request::PageRequest;
 use crate::routes::{ALARMS, CLUSTER};
+use crate::subjects;
 use crate::task::TASKS;
 
 /// Maximum number of lines.
@@ -18,7 +20,9 @@ const EARLY_WARNINGS: [&str; 2] = ["certificate_expiring", "upgrade_incomplete"]
 
 /// Returns one notice for each kind of critical or major alarm, as this node last knew them, and one for
 /// mixed state versions or builds.
-pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<Notice> {
+pub(crate) fn notices(request: &PageRequest, user: &Principal) -> Vec<Notice> {
+    let context = &request.portal.context;
+    let lang = request.lang;
     let mut notices = recovery_steps(context, lang, user);
     if !user.may_initiate(Permission::AlarmRead) {
         return notices;
@@ -33,15 +37,16 @@ pub(crate) fn notices(context: &Context, lang: Lang, user: &Principal) -> Vec<No
         }
     }
     let notice = |same: &Vec<&AlarmInfo>| {
-        let objects = same.iter().take(NOTICES_MAX).map(|alarm| {
-            let province = alarm.object.strip_prefix("province:").and_then(|code| code.parse().ok());
-            province.map_or(alarm.object.as_str(), |province| province_name(lang, province))
-        });
+        let objects =
+            same.iter().take(NOTICES_MAX).map(|alarm| subjects::of_alarm(request, &alarm.object).replace('`', ""));
         let is_urgent = |alarm: &&AlarmInfo| alarm.severity >= Severity::Major && alarm.state == AlarmState::Open;
         Notice {
             tone: if same.iter().any(is_urgent) { Tone::Bad } else { Tone::Warn },
             title: lang.t(&same[0].title_zh, &same[0].title).clone(),
-            detail: objects.chain((same.len() > NOTICES_MAX).then_some("…")).collect::<Vec<_>>().join(", "),
+            detail: objects
+                .chain((same.len() > NOTICES_MAX).then(|| "…".to_owned()))
+                .collect::<Vec<_>>()
+                .join(lang.t("、", ", ")),
             link: ALARMS.to_owned(),
         }
     };

@@ -36,6 +36,7 @@ pub mod request;
 pub mod routes;
 pub mod session;
 mod start_page;
+pub mod subjects;
 pub mod task;
 pub mod terms;
 mod unmasking;

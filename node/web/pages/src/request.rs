@@ -631,7 +631,7 @@ impl PageRequest {
             province: self.province_name(&self.portal.context.province.to_string()),
             sidebar: user
                 .map_or_else(Vec::new, |user| navigation::sidebar(self.portal.map.links(), self.lang, user, back)),
-            banner: user.map_or_else(Vec::new, |user| banner::notices(&self.portal.context, self.lang, user)),
+            banner: user.map_or_else(Vec::new, |user| banner::notices(self, user)),
             search: user.filter(|user| !user.is_external()).map(|_| self.query.get("for").to_owned()),
             display_name,
             form_token: self.portal.session_keys.form_token(self.session()),

@@ -84,6 +84,21 @@ async fn user_is_added_with_a_checker_and_suspended_from_the_list() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn user_who_has_lost_the_authenticator_gets_a_new_invitation_with_a_checker() {
+    let (site, _) = site().await;
+    let mut maker = site.staff_user("an").await;
+    let mut checker = site.staff_user("bao").await;
+    maker.edit("/tasks/add_user", &[("id", "new"), ("roles", "reviewer")]).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    maker.assert_contains("/users/new", &["/tasks/invite_user?"]).await;
+    let reset = maker.edit("/tasks/invite_user?id=new", &[("purpose", "lost phone")]).await;
+    assert!(reset.text.contains("/operator/enrol?name=new"), "{}", reset.text);
+    checker.assert_contains("/operator/approvals", &["lost phone"]).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    assert!(site.pending_requests().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn invitation_has_no_host_that_the_browser_has_not_confirmed() {
     let (site, sp) = site().await;
     let mut maker = site.staff_user("an").await;

@@ -1,9 +1,11 @@
 //! Names the objects of alarms and audit records, such as `province:51` or a merchant's id, in the words of staff.
 
+use mpss_domain::base::quota::Quota;
 use mpss_domain::staff::Permission;
 use mpss_domain::{CorporateId, ProductId, SpId};
-use mpss_pages::lang::Lang;
-use mpss_pages::request::PageRequest;
+
+use crate::lang::Lang;
+use crate::request::PageRequest;
 
 /// Fixed names, and the kinds before a colon, each in Chinese and in English.
 const WORDS: &[(&str, &str, &str)] = &[
@@ -64,6 +66,8 @@ const WORDS: &[(&str, &str, &str)] = &[
     ("chart-of-accounts", "会计科目表", "Chart of accounts"),
     ("deliveries", "发货", "Deliveries"),
     ("differences", "差错", "Differences"),
+    ("export", "导出", "Export"),
+    ("rows", "笔数", "Rows"),
     ("identity", "身份", "Identity"),
     ("incident", "批量退款", "Incident"),
     ("journal-entry", "手工凭证", "Journal entry"),
@@ -75,7 +79,38 @@ const WORDS: &[(&str, &str, &str)] = &[
     ("wallets", "钱包", "Wallets"),
     ("virtual", "钱包", "Wallet"),
     ("communication", "话费账户", "Phone bill"),
+    ("till", "终端", "Till"),
+    ("company", "集团客户", "Company"),
+    ("subscribers", "全省用户", "All subscribers"),
+    ("sender", "汇款人", "Sender"),
+    ("owner", "销户用户", "Former owner"),
+    ("upp_accounts", "统一支付平台账户", "UPP accounts"),
+    ("own_funds", "自有资金", "Own funds"),
+    ("blobs", "文件存储", "File store"),
+    ("new_blobs", "上传文件目录", "Uploads"),
+    ("cdr_directory", "话单目录", "CDR directory"),
+    ("patterns", "可疑交易监测", "Monitoring rules"),
+    ("backtest", "规则回测", "Backtest"),
+    ("regulator-report", "监管报表", "Regulatory report"),
+    ("phone-bill-file", "话费账单文件", "Phone bill file"),
+    ("blocklist-entry", "黑名单条目", "Blocklist entry"),
+    ("policy-change", "策略变更", "Policy change"),
+    ("sp:*", "所有商户", "All merchants"),
+    ("agent:*", "所有代理点", "All agents"),
+    ("certificate:node", "节点证书", "Node certificate"),
+    ("certificate:province", "省级 CA 证书", "Province's CA"),
+    ("certificate:root", "全国根证书", "National root"),
+    ("certificate:server", "服务器证书", "Server certificate"),
+    ("deadline:first_reply", "首次答复时限", "First reply"),
+    ("deadline:resolution", "办结时限", "Resolution"),
+    ("deadline:pick_up", "二线接单时限", "Pick-up by tier 2"),
+    ("deadline:call_back", "回电时限", "Call-back"),
+    ("deadline:dispute_decision", "争议裁定时限", "Decision of a dispute"),
 ];
+
+/// The English words within the objects of some alarms, and their Chinese.
+const ALARM_WORDS: [(&str, &str); 4] =
+    [(" due ", " 应结日 "), ("from ", ""), (" to ", " 至 "), ("CDR file ", "cdr_file:")];
 
 /// The kinds of rows in the outbox, each in Chinese and in English.
 const QUEUES: &[(&str, &str, &str)] = &[
@@ -102,31 +137,52 @@ fn find(table: &[(&str, &'static str, &'static str)], lang: Lang, name: &str) ->
 }
 
 /// Returns the name of a queue of the outbox.
-pub(crate) fn queue_name(lang: Lang, name: &str) -> &str {
+pub fn queue_name(lang: Lang, name: &str) -> &str {
     find(QUEUES, lang, name).unwrap_or(name)
 }
 
+/// Returns the name of one of a node's certificates, such as `root`.
+pub fn certificate_name(lang: Lang, name: &str) -> &str {
+    find(WORDS, lang, &format!("certificate:{name}")).unwrap_or(name)
+}
+
 /// Returns the name of an external system, such as `bank:icbc`.
-pub(crate) fn system_name(lang: Lang, name: &str) -> String {
+pub fn system_name(lang: Lang, name: &str) -> String {
     let (kind, rest) = name.split_once([':', '_']).unwrap_or((name, ""));
     let word = find(WORDS, lang, kind).map(|word| format!("{word} {rest}").trim_end().to_owned());
     word.unwrap_or_else(|| name.to_uppercase())
 }
 
 /// Returns the name of an object. A part that has no name stays as it is, between backticks if it is an identifier.
-pub(crate) fn name(request: &PageRequest, object: &str) -> String {
+pub fn name(request: &PageRequest, object: &str) -> String {
     let separators: &[char] = if object.starts_with("node:") { &[' ', '/'] } else { &[' '] };
     let parts = object.split(separators).map(|part| part_name(request, part)).filter(|part| !part.is_empty());
     parts.collect::<Vec<_>>().join(" ")
 }
 
+/// Returns the name of the object of an alarm.
+pub fn of_alarm(request: &PageRequest, object: &str) -> String {
+    // The alarm of an event ends with its time, which pages show in a column of its own.
+    let mut object = object.split_once(" at ").map_or(object, |(event, _)| event).to_owned();
+    if request.lang == Lang::Chinese {
+        object = ALARM_WORDS.iter().fold(object, |text, (en, zh)| text.replace(en, zh));
+    }
+    let quota = |key: &str| Quota::ALL.iter().find(|quota| quota.key() == key);
+    match object.rsplit_once('/').and_then(|(owner, key)| Some((owner, quota(key)?))) {
+        Some((owner, quota)) => format!("{} · {}", name(request, owner), request.t(quota.subject_zh(), quota.key())),
+        None => name(request, &object),
+    }
+}
+
 fn part_name(request: &PageRequest, part: &str) -> String {
     let lang = request.lang;
     let word = |name| find(WORDS, lang, name);
+    if let Some(known) = word(part) {
+        return known.to_owned();
+    }
     match part.split_once(':') {
         Some(("province", code)) => request.province_name(code),
-        Some(("sp", "*")) => lang.t("所有商户", "All merchants").to_owned(),
-        Some(("sp" | "corporate", id)) => record_name(request, id).unwrap_or_else(|| id.to_owned()),
+        Some(("sp" | "corporate" | "company", id)) => record_name(request, id).unwrap_or_else(|| id.to_owned()),
         Some(("link", system)) => system_name(lang, system),
         Some(("queue", queue)) => queue_name(lang, queue).to_owned(),
         Some(("term", _)) => String::new(),
@@ -135,7 +191,7 @@ fn part_name(request: &PageRequest, part: &str) -> String {
             format!("{} {}", word(kind).unwrap_or(kind), request.province_name(code))
         }
         Some((kind, rest)) => word(kind).map_or_else(|| code(part), |word| format!("{word} {}", code(rest))),
-        None => word(part).map(str::to_owned).or_else(|| record_name(request, part)).unwrap_or_else(|| code(part)),
+        None => record_name(request, part).unwrap_or_else(|| code(part)),
     }
 }
 
