@@ -6,8 +6,10 @@ audit log. The audit tests come last: they export what the earlier tests have lo
 
 import base64
 import collections
+import csv
 import hashlib
 import hmac
+import io
 import itertools
 import json
 import os
@@ -296,6 +298,27 @@ def test_company_administrator_reads_only_the_own_company(demo):
     expect("the members of the own and of another company", [status(own), status("F20260101120000000-44-00001")], [200, 404])
 
 
+def test_list_of_orders_shows_each_caller_only_its_part_and_is_audited(staff):
+    demo, number = staff.demo, staff.buyer[0]
+    own, order = demo.users["zhu"]["sp_id"], demo.buy(staff.buyer, staff.product)
+    rows = lambda name, query="": demo.request_as(name, f"GET /v1/orders?{query}")["rows"]
+    status = lambda line, name: demo.operator.request(line, demo.session(name)).status
+    expect("the merchants in a merchant's list", {row["sp_id"] for row in rows("zhu")}, {own})
+    for path in ("/v1/orders", "/v1/order-export"):
+        hidden = ["sp=S20260101120000000-44-00001", "away=true", "account=virtual"]
+        expect(f"a merchant's filters of {path}", [status(f"GET {path}?{query}", "zhu") for query in hidden], [403] * 3)
+        expect(f"{path} for a reviewer and a company", [status(f"GET {path}", name) for name in ("hua", "hong")], [403, 403])
+    buyers = [rows(name, f"q={order}")[0].get("buyer") for name in ("mei", "zhu", "wei")]
+    expect("the buyer for an agent, the merchant and an operator", buyers, ["189****0004", "189****0004", None])
+    expect("an operator's search for a buyer", rows("wei", f"q={number}"), [])
+    file = demo.request_as("cai", f"GET /v1/order-export?sp={own}&language=en")
+    listed = [row["Order number"] for row in csv.DictReader(io.StringIO(file.removeprefix("\ufeff")))]
+    expect("the order and its buyer's number in the file", (order in listed, number in file), (True, False))
+    records = map(json.loads, demo.request_as("shen", "GET /v1/audit?limit=1000")["lines"])
+    exports = [record["actor"] for record in records if record["action"] == "order.list" and "export " in str(record["about"])]
+    expect("the audited exports", exports, ["cai"])
+
+
 def test_roles_see_their_own_pages_and_changes_await_approval(staff):
     demo, order = staff.demo, staff.demo.buy(staff.buyer, staff.product)
     seller, reviewer = staff.pages_of("zhu"), staff.pages_of("hua")
@@ -501,7 +524,7 @@ def test_tokens_are_restricted_revoked_and_rate_limited(sale):
 
 def test_clearing_command_finds_the_provinces_in_agreement(demo):
     code, *output = cli(demo.binary, f"finance clearing --url {demo.operator.url}", MPSS_TOKEN=demo.tokens["nightly"], MPSS_CA=demo.ca)
-    expect(f"mpss clearing: {output}", (code, output[0].count("nets to zero")), (0, 3))
+    expect(f"mpss finance clearing: {output}", (code, output[0].count("nets to zero")), (0, 3))
 
 
 # --- The audit log ------------------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 """The service `setup` of deploy/compose/compose.yaml, without containers.
 
-It runs `ca`, `init` and `install` by their command lines, so a change of those can break it. The whole nation runs in
+It runs `ca`, `init` and `node install` by their command lines, so a change of those can break it. The whole nation runs in
 deployment/test_compose.py.
 """
 

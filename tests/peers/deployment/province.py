@@ -95,7 +95,7 @@ class Province:
         def attempt():
             code, output, error = cli(self.mpss, f"node drain --json --config {self.config(number)}")
             if code and "voters would be up" not in error:
-                raise CheckFailed(f"mpss drain: {error}")
+                raise CheckFailed(f"mpss node drain: {error}")
             return code == 0 and json.loads(output)
 
         return until(f"node {number} is drained", TIMEOUT, attempt)

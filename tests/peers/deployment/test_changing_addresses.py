@@ -74,7 +74,7 @@ class Network:
 
     def wait_until_ready(self, *nodes):
         for node in nodes:
-            until(f"node {node} is ready", TIMEOUT, lambda node=node: self.command(node, "health", "--ready").returncode == 0)
+            until(f"node {node} is ready", TIMEOUT, lambda node=node: self.command(node, "node", "health", "--ready").returncode == 0)
 
 
 @pytest.fixture
@@ -88,7 +88,7 @@ def network(mpss, tmp_path):
 
 def test_group_forms_before_its_names_resolve_and_finds_each_node_at_a_new_address(network):
     network.start(1, "10.44.0.1")
-    until("node 1 is alive while the other names are unknown", TIMEOUT, lambda: network.command(1, "health").returncode == 0)
+    until("node 1 is alive while the other names are unknown", TIMEOUT, lambda: network.command(1, "node", "health").returncode == 0)
     network.start(2, "10.44.0.2")
     network.start(3, "10.44.0.3")
     network.wait_until_ready(*NODES)

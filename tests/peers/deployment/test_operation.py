@@ -1,4 +1,4 @@
-"""`mpss status`, `drain`, `backup now` and `verify` with production security. The tests share one province and run in order."""
+"""`mpss status`, `node drain`, `backup now` and `data verify` with production security. The tests share one province and run in order."""
 
 import contextlib
 import json
