@@ -177,6 +177,12 @@ impl Msisdn {
         (self.0 / 10_000) as u32
     }
 
+    /// Returns the number with zeros for the digits that [`Self::masked`] hides.
+    #[must_use]
+    pub const fn without_masked_digits(self) -> Self {
+        Self(self.0 / 100_000_000 * 100_000_000 + self.0 % 10_000)
+    }
+
     /// Returns the number with its middle digits masked, for logs: `189****1234`.
     #[must_use]
     pub fn masked(self) -> String {

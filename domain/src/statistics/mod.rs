@@ -1,7 +1,8 @@
 //! Business statistics (业务统计, source §9.1.2; decision 0520).
 //!
 //! The state sums each sale, return, prize and rejected purchase into the cells of one open batch. A batch goes to the
-//! journal when it is full and when its day is cut. The node sums the batches into days.
+//! journal when it is full and when its day is cut. The node sums the batches into days. A cell also lists its events, so
+//! the list of orders shows exactly what a figure counts.
 //!
 //! For reports, the state also keeps [`totals`] of each day and [`bookmarks`] of rare records.
 
@@ -15,11 +16,11 @@ use std::ops::{AddAssign, Index, IndexMut};
 use serde::{Deserialize, Serialize};
 
 use crate::accounts::AccountKind;
-use crate::base::ids::{Msisdn, ProductId, ProvinceId, SpId};
+use crate::base::ids::{Msisdn, OrderId, ProductId, ProvinceId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::table::Table;
-use crate::base::time::BusinessDay;
+use crate::base::time::{BusinessDay, LogTime};
 use crate::number_plan::visibility::Scope;
 use crate::orders::{Channel, ReversalReason};
 use crate::products::Application;
@@ -146,13 +147,46 @@ pub struct NetSales {
     pub fees: Money,
 }
 
+/// The kind of a [`CountedEvent`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum EventKind {
+    /// An order was delivered.
+    Sale,
+    /// A purchase ended without a delivery.
+    Failure,
+    /// A delivered order was refunded, in part or in full.
+    Refund,
+    /// A delivered order was reversed. Only the serving province knows the reason.
+    Reversal(Option<ReversalReason>),
+    /// A bet won a prize.
+    Prize,
+}
+
+/// One event that a cell counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CountedEvent {
+    /// Number of earlier events in its batch.
+    pub ordinal: u16,
+    /// Log time of the event.
+    pub at: LogTime,
+    /// What happened.
+    pub kind: EventKind,
+    /// The order; `None` for a purchase that was refused without one.
+    pub order: Option<OrderId>,
+    /// The buyer. Without an order, the digits that [`Msisdn::masked`] hides are zero: any caller can name any number,
+    /// and the journal is kept forever.
+    pub buyer: Msisdn,
+    /// The amount sold, requested, returned or won, in fen; zero if it is unknown.
+    pub amount: Money,
+}
+
 /// The events of one batch that have the same [`CellKey`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchCell {
     /// Their sums.
     pub measures: Measures,
-    /// The buyer of each order.
-    pub buyers: Vec<Msisdn>,
+    /// The events, oldest first.
+    pub events: Vec<CountedEvent>,
 }
 
 /// The sums of consecutive events of one day.
@@ -175,6 +209,8 @@ pub(crate) struct StatisticsRows {
     pub(crate) last_batch: u64,
     pub(crate) events: u32,
     pub(crate) cells: Table<CellKey, BatchCell, 32>,
+    /// The orders that are not counted yet, as a sale or as a failure.
+    pub(crate) in_progress: Table<OrderId, (), 64>,
     pub(crate) totals: TotalRows,
     /// Number of the last bookmark of each topic.
     pub(crate) last_bookmarks: [u64; Topic::ALL.len()],

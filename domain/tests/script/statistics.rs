@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cdrs::CdrKind;
 use mpss_domain::accounting::clearing::{ClearingKind, Detail};
+use mpss_domain::base::ids::IssuedId;
 use mpss_domain::orders::OrderEvent;
 use mpss_domain::state::journal::JournalBody;
-use mpss_domain::statistics::{Measure, Measures, PurchaseResult};
-use mpss_domain::{Batch, Command, CommandEnvelope, Outcome, ProvinceId, Refusal, State};
+use mpss_domain::statistics::{BatchCell, EventKind, Measure, Measures, PurchaseResult};
+use mpss_domain::{Batch, Command, CommandEnvelope, Order, OrderId, Outcome, ProvinceId, Refusal, State};
 
 /// Replays `log`. Each day's sums by SP and product must equal the clearing entries, those of other provinces the CDRs,
 /// and each purchase that has ended must count once.
@@ -73,12 +74,20 @@ pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
         }
     }
 
+    let is_in_progress = |order: &&Order| !order.was_delivered() && !order.status.is_final();
+    let mut in_progress: Vec<_> = state.orders_in_progress(OrderId::from_bits(u64::MAX)).collect();
+    in_progress.reverse();
+    if in_progress != state.orders().filter(is_in_progress).collect::<Vec<_>>() {
+        return Err(format!("the orders in progress are listed as {in_progress:?}"));
+    }
+
     batches.push(state.open_statistics_batch());
     let mut found = BTreeMap::<_, Measures>::new();
     let mut purchases = 0;
     let mut of_day = Measures::default();
     for batch in batches {
         for (key, cell) in &batch.cells {
+            check_events(cell)?;
             let mut add = |sp, product, measures: &[Measure]| {
                 for &measure in measures.iter().filter(|measure| cell.measures[**measure] != 0) {
                     found.entry((batch.day, key.serving, sp, product)).or_default()[measure] += cell.measures[measure];
@@ -106,4 +115,24 @@ pub(super) fn check(province: ProvinceId, log: &[Batch]) -> Result<(), String> {
         return Err(format!("{purchases} purchases, {found:?}\nexpected {} + {refused}, {expected:?}", ended.len()));
     }
     Ok(())
+}
+
+/// Checks that the events which a cell lists add up to its measures.
+fn check_events(cell: &BatchCell) -> Result<(), String> {
+    let mut sums = Measures::default();
+    for event in &cell.events {
+        let (measure, value) = match event.kind {
+            EventKind::Sale => (Measure::Amount, event.amount.as_fen()),
+            EventKind::Failure => (Measure::Rejected, 1),
+            EventKind::Refund => (Measure::Refunded, event.amount.as_fen()),
+            EventKind::Reversal(_) => (Measure::Reversed, event.amount.as_fen()),
+            EventKind::Prize => (Measure::Prizes, event.amount.as_fen()),
+        };
+        sums[measure] += value;
+        sums[Measure::Orders] += i64::from(event.kind == EventKind::Sale);
+    }
+    for unlisted in [Measure::Units, Measure::Fees] {
+        sums[unlisted] = cell.measures[unlisted];
+    }
+    if sums == cell.measures { Ok(()) } else { Err(format!("the events differ from the measures in {cell:?}")) }
 }

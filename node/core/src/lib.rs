@@ -39,7 +39,6 @@ pub mod self_service;
 pub mod service_levels;
 pub mod serving;
 pub mod sms;
-pub mod sp_orders;
 pub mod staff;
 pub mod statistics;
 pub mod streams;

@@ -26,6 +26,7 @@ use crate::accounting::journal::{self, JournalError};
 use crate::context::Context;
 use crate::request_error::RequestError;
 
+pub mod orders;
 pub mod projection;
 pub mod query;
 

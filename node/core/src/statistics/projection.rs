@@ -10,11 +10,13 @@ use std::sync::Arc;
 
 use mpss_cluster::journal::ProjectionStore;
 use mpss_domain::base::encoding::encode_onto;
-use mpss_domain::statistics::{CellKey, Measure, Measures, NetSales, StatisticsBatch};
+use mpss_domain::statistics::{CellKey, EventKind, Measure, Measures, NetSales, StatisticsBatch};
 use mpss_domain::{BusinessDay, Msisdn, ProvinceId, SpId};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+
+use super::orders::index::DayIndex;
 
 /// The key of the [`Cursor`]. Day 0 has no cells.
 pub(super) const CURSOR: u64 = 0;
@@ -45,6 +47,8 @@ pub(super) struct Cursor {
 pub(super) struct StoredDay {
     /// Number of values with the cells of the whole day, and with those of its hours.
     parts: [usize; 2],
+    /// Number of its first readable batch.
+    pub(super) first_batch: u64,
     pub(super) counted: NetSales,
     /// `None` if the day's last batch is lost.
     pub(super) ledger: Option<NetSales>,
@@ -55,6 +59,7 @@ struct OpenDay {
     day: BusinessDay,
     cells: Cells,
     buyers: Buyers,
+    index: DayIndex,
 }
 
 /// The sums of all batches up to [`Self::last_batch`]. Blocks. After an error it must not be used again.
@@ -78,7 +83,7 @@ fn count_buyers(
 ) {
     for (key, cell) in &batch.cells {
         let mut measures = cell.measures;
-        for &buyer in &cell.buyers {
+        for buyer in cell.events.iter().filter(|event| event.kind == EventKind::Sale).map(|event| event.buyer) {
             let is_new_here = is_new((key.serving, None), buyer);
             measures[Measure::NewBuyers] += i64::from(is_new_here);
             measures[Measure::NewBuyersOfSp] +=
@@ -107,6 +112,7 @@ impl Projection {
             |seller, buyer| open.buyers.entry(seller).or_default().insert(buyer),
             |key, measures| *open.cells.entry(*key).or_default() += measures,
         );
+        open.index.add(batch);
         self.last_batch = batch.number;
         if batch.ledger.is_some() {
             return self.store_day(open, batch.ledger);
@@ -124,7 +130,14 @@ impl Projection {
         self.cursor.days.keys().next_back().copied()
     }
 
-    fn store_day(&mut self, OpenDay { day, cells: hours, .. }: OpenDay, ledger: Option<NetSales>) -> io::Result<()> {
+    /// Returns the open day and the index of its events.
+    pub(super) fn open_index(&self) -> Option<(BusinessDay, &DayIndex)> {
+        self.open.as_ref().map(|open| (open.day, &open.index))
+    }
+
+    fn store_day(&mut self, open: OpenDay, ledger: Option<NetSales>) -> io::Result<()> {
+        let OpenDay { day, cells: hours, index, .. } = open;
+        index.store(&self.store, day)?;
         let (mut whole_day, mut sold_here) = (Cells::new(), Measures::default());
         for (key, measures) in &hours {
             *whole_day.entry(CellKey { hour: 0, ..*key }).or_default() += measures;
@@ -140,7 +153,9 @@ impl Projection {
                 parts[usize::from(by_hour)] += 1;
             }
         }
-        self.cursor.days.insert(day, StoredDay { parts, counted: sold_here.net_sales(), ledger });
+        self.cursor
+            .days
+            .insert(day, StoredDay { parts, first_batch: index.first_batch, counted: sold_here.net_sales(), ledger });
         (self.cursor.batch, self.cursor.digest) = (self.last_batch, digest.finalize().into());
         self.store.put(CURSOR, &self.cursor).map(drop)
     }

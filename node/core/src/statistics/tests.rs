@@ -6,7 +6,9 @@ use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
 use mpss_domain::command::{RecordDeliveries, RecordPayment, RecordRefund, RefundOrder, ReverseOrder};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::products::Application;
-use mpss_domain::statistics::{BatchCell, CellKey, Measure, Measures, NetSales, PurchaseResult};
+use mpss_domain::statistics::{
+    BatchCell, CellKey, CountedEvent, EventKind, Measure, Measures, NetSales, PurchaseResult,
+};
 use mpss_domain::{
     AccountKind, AccountSelector, Channel, Command, Money, Msisdn, Outcome, PasswordCheck, Purchase, PurchaseKind,
     Refusal, Scope,
@@ -33,8 +35,8 @@ fn credit(node: &TestNode, prefix: &str) -> i64 {
 
 /// What one day of [`trade`] must show.
 #[derive(Default)]
-struct Expected {
-    day: BusinessDay,
+pub(super) struct Expected {
+    pub(super) day: BusinessDay,
     /// The movement of the general ledger.
     ledger: NetSales,
     purchases: i64,
@@ -42,7 +44,7 @@ struct Expected {
 }
 
 /// Makes random purchases, refusals, refunds and reversals on three days. The last day stays open.
-async fn trade(node: &TestNode) -> Vec<Expected> {
+pub(super) async fn trade(node: &TestNode) -> Vec<Expected> {
     let random = TestRandom::default();
     let mut products = Vec::new();
     let mut days = Vec::new();
@@ -120,7 +122,12 @@ async fn trade(node: &TestNode) -> Vec<Expected> {
     days
 }
 
-async fn ask(node: &TestNode, day: BusinessDay, dimensions: &[Dimension], filters: &[(Dimension, String)]) -> Summary {
+pub(super) async fn ask(
+    node: &TestNode,
+    day: BusinessDay,
+    dimensions: &[Dimension],
+    filters: &[(Dimension, String)],
+) -> Summary {
     let (dimensions, filters) = (dimensions.to_vec(), filters.to_vec());
     of_province(&node.context, &Query { from: day, to: day, dimensions, filters, is_away: false }).await.unwrap()
 }
@@ -197,7 +204,15 @@ fn batch(number: u64, day: u32, cells: u64, is_last: bool) -> StatisticsBatch {
             result: PurchaseResult::Refused(index as u16),
             hour: (number % 24) as u8,
         };
-        (key, BatchCell { measures, buyers: vec![local((number + index) % 7)] })
+        let event = CountedEvent {
+            ordinal: index as u16,
+            at: BusinessDay(day).start(),
+            kind: EventKind::Sale,
+            order: None,
+            buyer: local((number + index) % 7),
+            amount: Money::fen(1),
+        };
+        (key, BatchCell { measures, events: vec![event] })
     };
     let ledger = is_last.then(NetSales::default);
     StatisticsBatch { number, day: BusinessDay(day), cells: (0..cells).map(cell).collect(), ledger }

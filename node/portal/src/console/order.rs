@@ -6,7 +6,7 @@ use axum::response::Response;
 use mpss_client::support::order_actions::order_actions;
 use mpss_client::support::why::{OrderSummary, TimelineStep, WhyResponse, explain_order};
 use mpss_client::{OrderResponse, endpoints};
-use mpss_compliance::pages::decision_facts;
+use mpss_compliance::pages::deciding_rule;
 use mpss_diagrams::sequence::{Arrow, Banner, Diagram, Event, Lifeline};
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::staff::Permission;
@@ -41,12 +41,15 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if let Some(why) = &why {
         page.missing_provinces(&why.missing_provinces);
         if let Some(version) = why.policy_version {
-            page.facts(decision_facts(&request, &why.order.home_province, version, why.rule.as_deref()).into());
+            page.facts(vec![deciding_rule(&request, &why.order.home_province, version, why.rule.as_deref())]);
         }
     }
     if let Some(order) = &order {
         add_facts(&mut page, order, staff_facts(&request, order));
         page.unmask_form();
+        if is_served_here(&request) {
+            crate::orders::tasks::add_shipment_button(&mut page, order);
+        }
         Box::pin(add_actions(&mut page, order)).await;
         Box::pin(disputes::order_section(&request, &mut page, id)).await;
     } else if let Some(why) = &why {

@@ -7,11 +7,11 @@ use mpss_client::{Request, endpoints};
 use mpss_domain::products::ProductStatus;
 use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::staff::Permission;
-use mpss_pages::builder::{Cell, PageBuilder, Tone};
+use mpss_pages::builder::{Cell, PageBuilder};
 use mpss_pages::console::Console;
 use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{APPLICATIONS, CLUSTER, HOME, MERCHANT_REVIEWS, PENDING_APPROVALS, REVIEW};
+use mpss_pages::routes::{ALARMS, APPLICATIONS, CLUSTER, HOME, MERCHANT_REVIEWS, PENDING_APPROVALS, REVIEW};
 
 use super::cluster::node_name;
 use super::health::Group;
@@ -22,6 +22,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::ProductRead).await?;
     let (lang, mut page) = (console.lang, PageBuilder::named(&request, HOME));
     page.live();
+    page.everyday_tasks();
 
     let approvals: Vec<ApprovalResponse> =
         request.or_error_page(request.api().call(Request::at("GET", &["approvals"])).await)?;
@@ -36,10 +37,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let checklist = if group.is_some() { Box::pin(request.api().call(endpoints::go_live())).await.ok() } else { None };
     let topology = if group.is_some() { Box::pin(request.api().call(endpoints::topology())).await.ok() } else { None };
     page.columns(|page| {
-        page.panel(lang.t("我的待办", "My tasks"), None, |page| match tasks.is_empty() {
-            true => page.empty_state(lang.t("暂无待办事项。", "No pending tasks.")),
-            false => page.list(tasks),
-        });
+        page.waiting_work(tasks);
         if let Some(group) = group {
             let replicas = group.replicas.iter().map(|replica| {
                 let place = topology.iter().flat_map(|all| &all.nodes).find(|known| known.node == replica.node);
@@ -53,7 +51,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         let items = checklist
             .missing
             .iter()
-            .map(|item| (Cell::text(lang.t(&item.description_zh, &item.description)), Cell::default()));
+            .map(|item| (Cell::with_code(lang.t(&item.description_zh, &item.description)), Cell::default()));
         page.panel(lang.t("上线前待完成", "Before going live"), None, |page| page.list(items.collect()));
     }
     if let Some(sold) = sold {
@@ -63,7 +61,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 }
 
 /// Returns the work that waits for the user, with the number of items. The user may decide `approvals` requests.
-fn own_tasks(console: &Console<'_>, approvals: usize) -> Vec<(Cell, Cell)> {
+fn own_tasks(console: &Console<'_>, approvals: usize) -> Vec<(&'static str, &'static str, usize)> {
     let (state, request) = (&console.state, console.request);
     let mut all = vec![(console.t("复核待审事项", "Decide pending approvals"), PENDING_APPROVALS, approvals)];
     if request.can(Permission::ProductReview) {
@@ -82,9 +80,8 @@ fn own_tasks(console: &Console<'_>, approvals: usize) -> Vec<(Cell, Cell)> {
             tasks(console).into_iter().filter(|(permission, ..)| permission.is_some_and(|held| request.can(held)));
         all.extend(own.map(|(_, name, path, count)| (name, path, count)));
     }
-    all.retain(|(.., count)| *count > 0);
-    let row = |(name, path, count): (&str, &str, usize)| {
-        (Cell::text(name).link(path), Cell::badge(&count.to_string(), Tone::Warn))
-    };
-    all.into_iter().map(row).collect()
+    if request.can(Permission::GroupRead) && request.can(Permission::AlarmAcknowledge) {
+        all.push((console.t("处理告警", "Handle alarms"), ALARMS, request.portal.alarms().open().len()));
+    }
+    all
 }

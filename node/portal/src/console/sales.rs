@@ -1,17 +1,21 @@
 //! Figures and charts of sales, from the business statistics. They appear on the overview and on a merchant's pages.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
-use mpss_client::{Figures, PurchasePeriod, StatisticsGroup, StatisticsResponse, endpoints};
+use mpss_client::{Figures, PurchasePeriod, StatisticsResponse, endpoints};
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, SpId};
 use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Table, Unit};
-use mpss_pages::labels::result_name;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
 use mpss_pages::routes::{MERCHANTS, STATISTICS};
+use mpss_support::order_list::causes;
+use mpss_values::OrderListStatus::{self, Failed, Returned, Succeeded};
 
 use super::{presets, service_levels};
+use crate::orders::figure_link;
 
 /// Number of days in a merchant's charts.
 const DAYS: u32 = 30;
@@ -41,12 +45,15 @@ pub(super) struct ProvinceSales {
 
 /// Adds the province's key figures of today, and of the last hour and day.
 pub(super) async fn add_figures_of_province(page: &mut PageBuilder<'_>, now: LogTime) -> Option<ProvinceSales> {
-    let (lang, today) = (page.layout.lang, now.business_day());
+    let lang = page.layout.lang;
+    let today = now.business_day();
     let to = today.to_string();
     let day = read(page, &[("rows", "sp"), ("columns", "result"), ("to", &to)]).await?;
     let links = presets::of_province(page.request, today);
     page.links(links);
-    page.figures(key_figures(lang, Some(&day.total)));
+    let link = |status| figure_link(page.request, status, today..=today, &[]);
+    let figures = key_figures(lang, Some(&day.total), link);
+    page.figures(figures);
     let periods = service_levels::add_recent(page).await;
     Some(ProvinceSales { today, day, periods })
 }
@@ -56,6 +63,7 @@ pub(super) fn add_charts_of_province(page: &mut PageBuilder<'_>, sales: Province
     let lang = page.layout.lang;
     let to = sales.today.to_string();
     let day = sales.day;
+    let today = sales.today..=sales.today;
     if let Some(periods) = sales.periods {
         service_levels::add_charts(page, &periods);
     }
@@ -65,13 +73,13 @@ pub(super) fn add_charts_of_province(page: &mut PageBuilder<'_>, sales: Province
             let name =
                 |sp: &str| Cell::text(day.names.get(sp).map_or(sp, String::as_str)).link(format!("{MERCHANTS}/{sp}"));
             let headings = [lang.t("商户", "Merchant"), lang.t("成交金额", "Sales")];
-            page.table_or(
-                ranking(headings, &day.row_totals, Unit::Fen, name),
-                lang.t("今日暂无成交。", "No sales today."),
-            );
+            let sums = day.row_totals.iter().filter_map(|row| Some((row.keys.first()?.as_str(), amount(&row.figures))));
+            let link = |sp: &str| figure_link(page.request, Succeeded, today.clone(), &[("sp", sp)]);
+            let table = ranking(headings, sums.collect(), Unit::Fen, name, link);
+            page.table_or(table, lang.t("今日暂无成交。", "No sales today."));
         });
         let title = lang.t("今日失败原因", "Why purchases failed today");
-        add_reasons(page, title, &day, format!("rows=result&columns=sp&from={to}&to={to}"));
+        add_reasons(page, title, &day, (today, &[]), format!("rows=result&columns=sp&from={to}&to={to}"));
     });
 }
 
@@ -84,8 +92,12 @@ pub(crate) async fn add_of_merchant(page: &mut PageBuilder<'_>, sp: SpId, today:
     let to = &days[days.len() - 1];
     let query = [("rows", "day"), ("columns", "result"), ("sp", &sp), ("from", from), ("to", to)];
     let Some(month) = read(page, &query).await else { return };
-    let mut all = key_figures(lang, find(&month, to));
-    all.push((lang.t("近 30 天成交金额", "Sales in 30 days"), Cell::fen(amount(&month.total))));
+    let whole = BusinessDay(today.0.saturating_sub(DAYS - 1))..=today;
+    let filters = [("sp", sp.as_str())];
+    let mut all =
+        key_figures(lang, find(&month, to), |status| figure_link(page.request, status, today..=today, &filters));
+    let sold = Cell::fen(amount(&month.total)).link_if(figure_link(page.request, Succeeded, whole.clone(), &filters));
+    all.push((lang.t("近 30 天成交金额", "Sales in 30 days"), sold));
     page.figures(all);
 
     let figures: Vec<_> = days.iter().map(|day| find(&month, day)).collect();
@@ -93,23 +105,31 @@ pub(crate) async fn add_of_merchant(page: &mut PageBuilder<'_>, sp: SpId, today:
     let titles = [lang.t("近 30 天订单", "Orders, last 30 days"), lang.t("近 30 天成交金额", "Sales, last 30 days")];
     add_charts(page, titles, (lang.t("日期", "Date"), &days), &figures, format!("rows=day&{period}"));
     let title = lang.t("近 30 天失败原因", "Why purchases failed in 30 days");
-    add_reasons(page, title, &month, format!("rows=day&columns=result&measure=rejected&{period}"));
+    add_reasons(page, title, &month, (whole, &filters), format!("rows=day&columns=result&measure=rejected&{period}"));
 }
 
 fn find<'a>(statistics: &'a StatisticsResponse, row: &str) -> Option<&'a Figures> {
     statistics.row_totals.iter().find(|group| group.keys == [row]).map(|group| &group.figures)
 }
 
-pub(super) fn key_figures(lang: Lang, today: Option<&Figures>) -> Vec<(&'static str, Cell)> {
+/// Returns the figures of today. `link` returns the URL of today's orders with a status.
+pub(super) fn key_figures(
+    lang: Lang,
+    today: Option<&Figures>,
+    link: impl Fn(OrderListStatus) -> Option<String>,
+) -> Vec<(&'static str, Cell)> {
     let (orders, rejected) = today.map_or((0, 0), |today| (today.orders, today.rejected));
     let returned = today.map_or(0, |today| today.refunded.0 + today.reversed.0);
     let rate = (1_000 * orders).checked_div(orders + rejected).map(|rate| format!("{}.{}%", rate / 10, rate % 10));
-    let failed = lang.t(format!("失败 {rejected} 笔"), format!("{rejected} failed"));
+    let rate = rate.map(|rate| lang.t(format!("成功率 {rate}"), format!("Success rate {rate}")));
     vec![
-        (lang.t("今日成交金额", "Sales today"), Cell::fen(today.map_or(0, amount))),
-        (lang.t("今日成交笔数", "Orders today"), Cell::count(orders)),
-        (lang.t("今日成功率", "Success rate today"), Cell::count(rate.as_deref().unwrap_or("—")).caption(failed)),
-        (lang.t("今日退款与冲正", "Refunded and reversed today"), Cell::fen(returned)),
+        (lang.t("今日成交金额", "Sales today"), Cell::fen(today.map_or(0, amount)).link_if(link(Succeeded))),
+        (lang.t("今日成交笔数", "Orders today"), Cell::count(orders).link_if(link(Succeeded))),
+        (
+            lang.t("今日失败笔数", "Failed today"),
+            Cell::count(rejected).link_if(link(Failed)).caption(rate.unwrap_or_default()),
+        ),
+        (lang.t("今日退款与冲正", "Refunded and reversed today"), Cell::fen(returned).link_if(link(Returned))),
     ]
 }
 
@@ -140,25 +160,42 @@ fn add_charts(
     });
 }
 
-/// Adds the most frequent reasons of failed purchases. The columns of `statistics` are results.
-fn add_reasons(page: &mut PageBuilder<'_>, title: &str, statistics: &StatisticsResponse, query: String) {
+/// Adds the most frequent reasons of the failed purchases with `filters` on `days`. The columns of `statistics` are
+/// results.
+fn add_reasons(
+    page: &mut PageBuilder<'_>,
+    title: &str,
+    statistics: &StatisticsResponse,
+    (days, filters): (RangeInclusive<BusinessDay>, &[(&str, &str)]),
+    query: String,
+) {
     let lang = page.layout.lang;
-    let name = |result: &str| Cell::text(result_name(lang, result)).caption(result);
-    let table =
-        ranking([lang.t("原因", "Reason"), lang.t("笔数", "Purchases")], &statistics.column_totals, Unit::Count, name);
+    let request = page.request;
+    let mut counts = BTreeMap::<&str, i128>::new();
+    for (result, figures) in statistics.column_totals.iter().filter_map(|it| Some((it.keys.first()?, &it.figures))) {
+        let cause = if request.own_sp().is_some() { causes::for_merchant(result) } else { result };
+        *counts.entry(cause).or_default() += i128::from(figures.rejected);
+    }
+    let link = |cause: &str| figure_link(request, Failed, days.clone(), &[filters, &[("cause", cause)]].concat());
+    let name = |cause: &str| Cell::text(causes::label(lang, cause)).link_if(link(cause));
+    let headings = [lang.t("原因", "Reason"), lang.t("笔数", "Purchases")];
+    let table = ranking(headings, counts.into_iter().collect(), Unit::Count, name, link);
     page.panel(title, Some(format!("{STATISTICS}?{query}")), |page| {
         page.table_or(table, lang.t("没有失败的交易。", "No purchase failed."));
     });
 }
 
-/// Ranks `groups` by their sales if `unit` is fen, and otherwise by their failed purchases.
-fn ranking(headings: [&str; 2], groups: &[StatisticsGroup], unit: Unit, name: impl Fn(&str) -> Cell) -> Table {
-    let value = |figures: &Figures| if unit == Unit::Fen { amount(figures) } else { figures.rejected.into() };
-    let mut all: Vec<_> =
-        groups.iter().filter_map(|group| Some((group.keys.first()?, value(&group.figures)))).collect();
+/// Ranks keys by their values. `link` returns the URL of the orders that a key's value counts.
+fn ranking(
+    headings: [&str; 2],
+    mut all: Vec<(&str, i128)>,
+    unit: Unit,
+    name: impl Fn(&str) -> Cell,
+    link: impl Fn(&str) -> Option<String>,
+) -> Table {
     all.retain(|(_, value)| *value > 0);
     all.sort_by_key(|(_, value)| Reverse(*value));
     let total = all.iter().map(|(_, value)| value).sum();
-    Table::new(headings)
-        .with_rows(all.into_iter().take(TOP).map(|(key, value)| [name(key), unit.cell(value).share(value, total)]))
+    let row = |(key, value)| [name(key), unit.cell(value).share(value, total).link_if(link(key))];
+    Table::new(headings).with_rows(all.into_iter().take(TOP).map(row))
 }

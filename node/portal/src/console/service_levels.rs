@@ -10,6 +10,7 @@ use mpss_pages::layout::{FormError, china_time};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{HOME, SERVICE_LEVELS};
 use mpss_values::IndicatorName;
+use mpss_values::OrderListStatus::{self, Failed, Succeeded};
 
 /// Number of months that the user can choose from.
 const MONTHS: usize = 13;
@@ -175,15 +176,24 @@ pub(super) async fn add_recent(page: &mut PageBuilder<'_>) -> Option<Vec<Purchas
         }
     };
     warn_of_missing(page, &recent.missing_nodes);
-    let figures: [(&'static str, Figure); 4] = [
-        (lang.t("近 1 小时每秒成交", "Purchases a second, last hour"), |_, period| rate(period)),
-        (lang.t("近 1 小时成功率", "Success rate, last hour"), |_, period| success(period)),
-        (lang.t("近 1 小时成交金额", "Sales, last hour"), |_, period| Cell::yuan(period.amount).plain_text()),
-        (lang.t("近 1 小时 p99 响应时间", "p99 latency, last hour"), |lang, period| p99(lang, period.p99_ms)),
+    let figures: [(&'static str, Figure, Option<OrderListStatus>); 4] = [
+        (lang.t("近 1 小时每秒成交", "Purchases a second, last hour"), |_, period| rate(period), Some(Succeeded)),
+        (lang.t("近 1 小时成功率", "Success rate, last hour"), |_, period| success(period), Some(Failed)),
+        (
+            lang.t("近 1 小时成交金额", "Sales, last hour"),
+            |_, period| Cell::yuan(period.amount).plain_text(),
+            Some(Succeeded),
+        ),
+        (lang.t("近 1 小时 p99 响应时间", "p99 latency, last hour"), |lang, period| p99(lang, period.p99_ms), None),
     ];
-    let figures = figures.map(|(name, of)| {
+    let start = china_time(recent.last_hour.from, "2026-11-23 10:00".len());
+    let (from, from_time) = start.split_once(' ').unwrap_or_default();
+    let link = |status: OrderListStatus| {
+        crate::orders::link(request, &[("status", status.name()), ("from", from), ("from_time", from_time)])
+    };
+    let figures = figures.map(|(name, of, status)| {
         let day = format!("{}{}", lang.t("近 24 小时：", "last 24 hours: "), of(lang, &recent.last_day));
-        (name, Cell::count(of(lang, &recent.last_hour)).caption(day))
+        (name, Cell::count(of(lang, &recent.last_hour)).link_if(status.and_then(link)).caption(day))
     });
     page.figures(figures.into());
     Some(if charts_day(request) { recent.hours } else { recent.minutes })

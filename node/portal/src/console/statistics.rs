@@ -13,8 +13,11 @@ use mpss_pages::console::Console;
 use mpss_pages::labels::result_name;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANTS, STATISTICS};
+use mpss_support::order_list::causes;
+use mpss_values::OrderListStatus;
 
 use super::presets;
+use crate::orders::figure_link;
 
 /// Maximum number of columns on the page. The file has all of them.
 const COLUMNS_MAX: usize = 31;
@@ -125,6 +128,52 @@ impl<'a> View<'a> {
         all.extend(filter.map(|(name, value)| (name, value.to_owned())));
         let mut query = form_urlencoded::Serializer::new(String::new());
         format!("{path}?{}", query.extend_pairs(all).append_pair("measure", self.measure.name).finish())
+    }
+
+    /// Returns a figure with the link to the orders that it counts. `keys` are the values of its row and column.
+    fn figure(&self, measure: &Measure, figures: &Figures, keys: &[(Dimension, &str)]) -> Cell {
+        let has_rows = (measure.of)(figures).is_some_and(|value| value != 0);
+        measure.cell(figures).link_if(self.orders_link(measure, keys).filter(|_| has_rows))
+    }
+
+    /// Returns `None` if no list has exactly the rows of the figure.
+    fn orders_link(&self, measure: &Measure, keys: &[(Dimension, &str)]) -> Option<String> {
+        let request = self.console.request;
+        let status = match measure.name {
+            "amount" | "orders" | "units" => OrderListStatus::Succeeded,
+            "rejected" => OrderListStatus::Failed,
+            "reversed" => OrderListStatus::Reversed,
+            "refunded" => OrderListStatus::Refunded,
+            "prizes" => OrderListStatus::Prize,
+            _ => return None,
+        };
+        let mut days = self.period.0..=self.period.1;
+        let mut filters = BTreeMap::<&str, String>::new();
+        match self.area() {
+            "nation" => return None,
+            "away" => drop(filters.insert("away", "true".to_owned())),
+            _ => {}
+        }
+        let is_merchant = request.own_sp().is_some();
+        let given = Self::filters().filter_map(|one| Some((one, request.query.non_empty(one.name())?)));
+        for (dimension, value) in given.chain(keys.iter().copied()) {
+            match dimension {
+                _ if value.is_empty() => return None,
+                Dimension::Day | Dimension::Hour => {
+                    let (day, hour) = value.split_once('T').map_or((value, None), |(day, hour)| (day, Some(hour)));
+                    days = day.parse().ok().map(|day| day..=day)?;
+                    filters.extend(hour.map(|hour| ("from_time", format!("{hour}:00"))));
+                    filters.extend(hour.map(|hour| ("to_time", format!("{hour}:59"))));
+                }
+                Dimension::Result if value == "delivered" => {}
+                Dimension::Result if is_merchant && causes::for_merchant(value) != value => return None,
+                Dimension::Result => drop(filters.insert("cause", value.to_owned())),
+                Dimension::Account if is_merchant => return None,
+                _ => drop(filters.insert(dimension.name(), value.to_owned())),
+            }
+        }
+        let filters: Vec<_> = filters.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        figure_link(request, status, days, &filters)
     }
 
     fn title(&self, dimension: Dimension) -> &'static str {
@@ -348,6 +397,10 @@ impl<'a> View<'a> {
         sorted
     }
 
+    fn column_key<'k>(&self, column: &'k StatisticsGroup) -> Option<(Dimension, &'k str)> {
+        Some((self.columns?, column.keys.first()?))
+    }
+
     fn table(&self, page: &mut PageBuilder<'_>, data: &StatisticsResponse) {
         let (console, total) = (&self.console, self.console.t("合计", "Total"));
         let mut columns = self.columns.map_or_else(Vec::new, |columns| self.sorted(columns, &data.column_totals));
@@ -370,14 +423,20 @@ impl<'a> View<'a> {
             let cells = columns.iter().map(|column| {
                 let found =
                     data.cells.binary_search_by(|cell| (&cell.keys[0], &cell.keys[1]).cmp(&(key, &column.keys[0])));
-                found.map_or_else(|_| Cell::count(""), |index| self.measure.cell(&data.cells[index].figures))
+                let keys: Vec<_> = [(self.rows, key.as_str())].into_iter().chain(self.column_key(column)).collect();
+                found.map_or_else(
+                    |_| Cell::count(""),
+                    |index| self.figure(self.measure, &data.cells[index].figures, &keys),
+                )
             });
-            let totals = measures.iter().map(|measure| measure.cell(&row.figures));
+            let totals =
+                measures.iter().map(|measure| self.figure(measure, &row.figures, &[(self.rows, key.as_str())]));
             [name].into_iter().chain(cells).chain(totals).collect::<Vec<_>>()
         });
         let mut table = table.exported_at(self.link("/statistics/file", None));
-        let cells = columns.iter().map(|column| self.measure.cell(&column.figures));
-        let totals = measures.iter().map(|measure| measure.cell(&data.total));
+        let cells =
+            columns.iter().map(|column| self.figure(self.measure, &column.figures, self.column_key(column).as_slice()));
+        let totals = measures.iter().map(|measure| self.figure(measure, &data.total, &[]));
         table.total([Cell::text(total)].into_iter().chain(cells).chain(totals));
         page.table_or(table, console.t("该期间没有符合条件的交易。", "No purchases match in this period."));
         if is_cut {

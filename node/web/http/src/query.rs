@@ -5,9 +5,6 @@ use mpss_values::Value;
 use crate::percent::decode_percent;
 use crate::{ErrorCode, Problem};
 
-/// Maximum number of parameters that are read from a query.
-const PARAMETERS_MAX: usize = 16;
-
 /// The decoded query parameters of a request.
 #[derive(Debug, Default)]
 pub struct Query(Vec<(&'static str, String)>);
@@ -16,7 +13,7 @@ impl Query {
     /// Parses `query`, in which each parameter must be one of `known` and occur once.
     pub fn read(query: &str, known: &'static [&'static str]) -> Result<Self, Problem> {
         let mut given = Vec::new();
-        for part in query.split('&').filter(|part| !part.is_empty()).take(PARAMETERS_MAX) {
+        for part in query.split('&').filter(|part| !part.is_empty()) {
             let (name, value) = part.split_once('=').unwrap_or((part, ""));
             let Some(name) = known.iter().copied().find(|known| *known == name) else {
                 let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };

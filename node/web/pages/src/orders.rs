@@ -1,8 +1,8 @@
 //! The parts of an order's page that staff and merchants share.
 
-use mpss_client::OrderResponse;
 use mpss_client::support::Bilingual;
 use mpss_client::support::why::Explanation;
+use mpss_client::{OrderResponse, OrderShipment};
 
 use crate::builder::{Cell, PageBuilder, Table};
 use crate::labelled::Labelled;
@@ -55,6 +55,12 @@ pub fn terminal_name(request: &PageRequest, order: &OrderResponse) -> Option<Str
     Some(name.unwrap_or_else(|| id.to_string()))
 }
 
+fn shipment(request: &PageRequest, shipment: &OrderShipment) -> Cell {
+    let parcel = shipment.carrier.as_ref().zip(shipment.tracking_number.as_ref());
+    let parcel = parcel.map(|(carrier, number)| format!("{carrier} {number}"));
+    shipment.status.badge(request.lang).caption(parcel.unwrap_or_default())
+}
+
 /// Adds the facts of `order`, followed by `extra`. The API has masked the buyer's number.
 pub fn add_facts(page: &mut PageBuilder<'_>, order: &OrderResponse, extra: Vec<(&'static str, Cell)>) {
     let request = page.request;
@@ -66,6 +72,7 @@ pub fn add_facts(page: &mut PageBuilder<'_>, order: &OrderResponse, extra: Vec<(
         (request.t("买家", "Buyer"), Cell::text(&order.msisdn)),
         (request.t("下单时间", "Placed at"), Cell::time(order.placed_at())),
         (request.t("收款终端", "Till or sign"), Cell::maybe(terminal_name(request, order))),
+        (request.t("物流", "Shipment"), order.shipment.as_ref().map(|it| shipment(request, it)).unwrap_or_default()),
         (request.t("账单号", "Bill number"), Cell::maybe(order.bill_number.as_ref())),
         (request.t("订单号", "Order number"), Cell::text(&order.order_id)),
         (request.t("商户订单号", "Merchant's reference"), Cell::maybe(order.reference.as_ref())),

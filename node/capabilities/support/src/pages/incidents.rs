@@ -1,15 +1,19 @@
 //! Refunds of many orders with one approval.
 
+use std::collections::BTreeSet;
+
 use axum::http::header::LOCATION;
 use mpss_api::ApiProblem;
 use mpss_api::access::masking::mask_text;
 use mpss_client::Request;
 use mpss_client::approvals::ApprovalResponse;
 use mpss_client::support::order_actions::{RefundIncidentRequest, incident, refund_incident};
+use mpss_client::support::order_list::list_orders;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::base::notation::plain_id;
+use mpss_domain::command::RefundIncident;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Command, OrderId};
+use mpss_domain::{Command, Money, OrderId};
 use mpss_http::percent::encoded;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::layout::{FormError, status_of};
@@ -19,34 +23,118 @@ use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{INCIDENTS, ORDERS, PENDING_APPROVALS};
 use mpss_values::{ApprovalStatus, IncidentOrderStatus};
 
+use crate::order_list::FILTERS;
+
+/// The field and parameter with the URL of the next orders that match.
+const MORE: &str = "more";
+
 pub(super) fn pages() -> Vec<Page> {
     vec![Page::at(INCIDENTS).get(new).post(submit), Page::at("/service/incidents/{id}").get(show)]
 }
 
 async fn new(request: PageRequest) -> PageResult {
     request.require_staff(Permission::IncidentRefund)?;
-    render(&request, None).await
+    let is_selection = request.query.non_empty("id").or(request.query.non_empty("matching")).is_some();
+    if !is_selection {
+        return render(&request, None).await;
+    }
+    let (ids, more) = request.or_error_page(selection(&request).await)?;
+    render_selection(&request, &ids, more.as_deref(), None).await
+}
+
+/// Returns the orders that were ticked in the list, or the next that match its filters and, if more match, their URL.
+async fn selection(request: &PageRequest) -> Result<(Vec<OrderId>, Option<String>), ApiProblem> {
+    if request.query.non_empty("matching").is_none() {
+        return Ok((request.query.all("id").iter().filter_map(|id| id.parse().ok()).collect(), None));
+    }
+    let given = |name: &&'static str| Some((*name, request.query.non_empty(name)?));
+    let mut query: Vec<_> = FILTERS.iter().chain(&["cursor"]).filter_map(given).collect();
+    if request.query.non_empty("status").is_none() {
+        query.push(("status", "succeeded"));
+    }
+    let limit = RefundIncident::ORDERS_MAX.to_string();
+    let list = request.api().call(list_orders(&query).query(&[("limit", &limit)])).await?;
+    let ids = list.rows.iter().filter_map(|row| Some(row.order_id.as_ref()?.value()));
+    Ok((ids.collect(), list.next_cursor.map(|cursor| request.link(INCIDENTS, &[("cursor", &cursor)]))))
+}
+
+/// Shows the number and the sum of those of `ids` that can be refunded, and the form that requests their refund. `more`
+/// is the URL of the next orders that match.
+async fn render_selection(
+    request: &PageRequest,
+    ids: &[OrderId],
+    more: Option<&str>,
+    problem: Option<ApiProblem>,
+) -> PageResult {
+    let ids: BTreeSet<OrderId> = ids.iter().copied().take(RefundIncident::ORDERS_MAX).collect();
+    let records = request.or_error_page(request.read(Permission::OrderRead).await)?;
+    let state = records.with_evicted(ids.iter().map(|id| (*id).into()).collect()).await;
+    let state = request.or_error_page(state.map_err(ApiProblem::from))?;
+    let refund = |id: &OrderId| Some((state.order(*id)?, state.full_refund(*id, state.now()).ok()?));
+    let refunds: Vec<_> = ids.iter().rev().filter_map(refund).collect();
+    let mut page = PageBuilder::new(request, request.t("批量退款", "Incident refund"), INCIDENTS);
+    page.layout.keep_request_id(&request.form, problem.as_ref());
+    page.figures(vec![
+        (request.t("可退款订单", "Orders to refund"), Cell::count(refunds.len())),
+        (request.t("全额退款合计", "Total of full refunds"), Cell::yuan(refunds.iter().map(|it| it.1).sum::<Money>())),
+        (request.t("不能退款，已排除", "Not refundable, left out"), Cell::count(ids.len() - refunds.len())),
+    ]);
+    if let Some(more) = more {
+        page.note(request.t(
+            "还有更多符合条件的订单。每次申请最多 500 笔，提交后可继续申请下一批。",
+            "More orders match. A request has at most 500; after this one you can continue with the next.",
+        ));
+        page.quiet_button(request.t("跳到下一批", "Skip to the next orders"), more);
+    }
+    if refunds.is_empty() {
+        page.empty_state(request.t("所选订单都不能退款。", "None of these orders can be refunded."));
+        return Ok(page.render(problem.as_ref()));
+    }
+    let listed: Vec<_> = refunds.iter().map(|(order, _)| order.id.to_string()).collect();
+    let form = Form::post(INCIDENTS).hidden("order_ids", [listed.join(" ")]).hidden("selected", ["true"]);
+    page.form(
+        with_terms(request, form.hidden(MORE, more)).vertical().button(request.t("提交复核", "Request approval")),
+    );
+    let headings =
+        request.t(["订单", "商户", "下单时间", "可退金额"], ["Order", "Merchant", "Placed at", "Refundable"]);
+    page.table(Table::new(headings).with_rows(refunds.iter().map(|(order, amount)| {
+        let title = state.terms_of(order).map_or("", |terms| &terms.title);
+        [
+            Cell::text(title).link(format!("{ORDERS}/{}", order.id)).caption(order.id),
+            Cell::maybe(state.sp(order.sp).map(|sp| &sp.name)),
+            Cell::time(order.id.issued_at()),
+            Cell::yuan(*amount),
+        ]
+    })));
+    Ok(page.render(problem.as_ref()))
+}
+
+/// Adds the fields for the reason and the amount.
+fn with_terms(request: &PageRequest, form: Form) -> Form {
+    let reason = Field::text("reason", request.t("事件说明", "Description of the incident"));
+    let each = request.t("每笔退款金额（元），不填则全额退款", "Amount per order (yuan); empty for a full refund");
+    form.field(reason.value(request.form.get("reason")).required())
+        .field(Field::input("amount", each, "inputmode=decimal autocomplete=off").value(request.form.get("amount")))
 }
 
 /// Renders the form, and the incidents of the last week that the user has requested or may approve.
 async fn render(request: &PageRequest, problem: Option<ApiProblem>) -> PageResult {
-    let (mut page, form) = (PageBuilder::named(request, INCIDENTS), &request.form);
+    let mut page = PageBuilder::new(request, request.t("批量退款", "Incident refunds"), INCIDENTS);
+    let form = &request.form;
     page.layout.keep_request_id(form, problem.as_ref());
     page.hint(request.t(
         "同一事件影响的订单（同一受理省，最多 500 笔）只需复核一次。不能退款的订单不影响其他订单。",
         "One approval covers up to 500 orders of one incident and one serving province. An order that cannot be refunded does not block the others.",
     ));
+    page.paragraph(request.t(
+        "请在订单列表中筛选出受影响的订单，再勾选订单，或选择全部符合条件的订单。",
+        "Filter the list of orders, and then tick the affected orders or take all that match.",
+    ));
+    page.button(request.t("选择订单", "Select orders"), format!("{ORDERS}?status=succeeded"));
     let orders = Field::text_area("order_ids", request.t("订单号（每行一个）", "Order numbers, one per line"));
-    let each = request.t("每笔退款金额（元），不填则全额退款", "Amount per order (yuan); empty for a full refund");
-    let reason = Field::text("reason", request.t("事件说明", "Description of the incident"));
-    page.form(
-        Form::post(INCIDENTS)
-            .vertical()
-            .field(orders.value(form.get("order_ids")).required())
-            .field(Field::input("amount", each, "inputmode=decimal autocomplete=off").value(form.get("amount")))
-            .field(reason.value(form.get("reason")).required())
-            .button(request.t("提交复核", "Request approval")),
-    );
+    let pasted = Form::post(INCIDENTS).vertical().field(orders.value(form.get("order_ids")).required());
+    page.heading(request.t("其他省的订单，或已有订单号清单", "Orders of another province, or a list of order numbers"));
+    page.form(with_terms(request, pasted).button(request.t("提交复核", "Request approval")));
     let state = request.or_error_page(request.read(Permission::IncidentRefund).await)?;
     let mut rows = Vec::new();
     for row in state.approval_requests() {
@@ -99,7 +187,14 @@ async fn submit(request: PageRequest) -> PageResult {
         id.map_or_else(|| INCIDENTS.to_owned(), |id| format!("{INCIDENTS}/{id}"))
     });
     match next {
-        Ok(path) => Ok(request.redirect(&path)),
+        Ok(path) => {
+            let more = request.form.local_path(MORE).map(|more| format!("?{MORE}={}", encoded(more)));
+            Ok(request.redirect(&(path + &more.unwrap_or_default())))
+        }
+        Err(problem) if request.form.non_empty("selected").is_some() => {
+            let ids: Vec<_> = order_ids(&request).iter().filter_map(|id| id.parse().ok()).collect();
+            render_selection(&request, &ids, request.form.local_path(MORE), Some(problem)).await
+        }
         Err(problem) => render(&request, Some(problem)).await,
     }
 }
@@ -128,6 +223,9 @@ async fn show(request: PageRequest) -> PageResult {
     );
     if approval.status == ApprovalStatus::Waiting {
         page.button(request.t("前往复核", "Go to the approval"), format!("{PENDING_APPROVALS}?id={}", encoded(id)));
+    }
+    if let Some(more) = request.query.local_path(MORE) {
+        page.button(request.t("继续申请下一批", "Continue with the next orders"), more);
     }
     let refused = found.orders.iter().filter(|order| order.refusal.is_some()).count();
     page.figures(vec![

@@ -11,6 +11,11 @@ choices! {
         Declined "declined", Reversing "reversing", Reversed "reversed", PartlyRefunded "partly_refunded",
         Refunded "refunded", AwaitingConfirmation "awaiting_confirmation", Expired "expired", Reserved "reserved",
     };
+    /// The rows that a list of orders selects. `returned` stands for both `refunded` and `reversed`.
+    closed OrderListStatus {
+        Succeeded "succeeded", Failed "failed", InProgress "in_progress", Refunded "refunded", Reversed "reversed",
+        Returned "returned", Prize "prize",
+    };
     /// Event in the life of an order.
     open OrderEvent from domain::orders::OrderEvent {
         Created "created", PaymentRequested "payment_requested", Paid "paid", Declined "declined",

@@ -37,10 +37,10 @@ async fn refused_order_is_explained_to_staff_its_merchant_and_its_buyer() {
     let page = agent.assert_contains(&path, &parts).await;
     assert!(page.find(cause) < page.find("Payment ID"), "the sentence comes first: {page}");
     // The content security policy forbids inline styles.
-    for hidden in [number.as_str(), "/operations/refund_order", "tea <b>", " style="] {
+    for hidden in [number.as_str(), "/tasks/refund_order", "tea <b>", " style="] {
         assert!(!page.contains(hidden), "{hidden}: {page}");
     }
-    let parts = ["1.00 yuan goes back to the wallet", "/operations/refund_order?", "/operations/reverse_order?"];
+    let parts = ["1.00 yuan goes back to the wallet", "/tasks/refund_order?", "/tasks/reverse_order?"];
     let page = agent.assert_contains(&format!("/operator/orders/{delivered}"), &parts).await;
     let (table, diagram) = page.split_once("class=\"sequence").unwrap();
     assert!(table.contains("not settled yet") && !diagram.contains("not settled yet"), "it has no time: {page}");
@@ -85,7 +85,7 @@ async fn order_page_shows_the_remaining_records_when_either_province_is_down() {
 
     let parts = [gap, diagram, "id=\"why\"", "¥7.00", &local(1).masked(), "need the serving province"];
     let page = agent.assert_contains(&format!("/operator/orders/{served_there}"), &parts).await;
-    assert!(!page.contains("/operations/reverse_order"), "{page}");
+    assert!(!page.contains("/tasks/reverse_order"), "{page}");
     let calls = site.node.peers.records().calls;
     let mut about_order = calls.iter().filter(|call| call.contains(&served_there.to_string()));
     assert!(about_order.all(|call| call.ends_with("/why")), "the page waits only once: {calls:?}");
@@ -94,7 +94,7 @@ async fn order_page_shows_the_remaining_records_when_either_province_is_down() {
     unpaid.assert_error(503, "unavailable");
     assert!(unpaid.text.contains("The records of Sichuan are not available"), "{}", unpaid.text);
 
-    let parts = [gap, diagram, "id=\"why\"", "a thing", "/operations/reverse_order?"];
+    let parts = [gap, diagram, "id=\"why\"", "a thing", "/tasks/reverse_order?"];
     agent.assert_contains(&format!("/operator/orders/{served_here}"), &parts).await;
 }
 
@@ -124,4 +124,74 @@ async fn incident_of_500_pasted_orders_is_refunded_after_one_approval() {
     agent.assert_contains(&made.location, &["Approved.", "Refunded", "chen"]).await;
     agent.assert_contains(INCIDENTS, &[&made.location]).await;
     site.staff_user("cai").await.get(INCIDENTS).await.assert_error(404, "not_found");
+}
+
+/// Returns the target of the first link of `page` that contains all of `parts`, and the link's text.
+fn link_with(page: &str, parts: &[&str]) -> (String, String) {
+    let mut links = page.split("<a href=\"").filter_map(|rest| rest.split("</a>").next()?.split_once('"'));
+    let (target, text) = links.find(|(target, _)| parts.iter().all(|part| target.contains(part))).expect(page);
+    (target.replace("&#38;", "&"), text.to_owned())
+}
+
+#[tokio::test(start_paused = true)]
+async fn figures_lead_to_their_orders_and_each_role_sees_only_its_part() {
+    let (site, sp) = site().await;
+    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let refused = [buy(&mut buyer, product, false).await, buy(&mut buyer, product, false).await];
+    let sold = buy(&mut buyer, product, true).await.to_string();
+    let others = site.node.paying_order(site.node.product(Scope::Roaming).await).await.to_string();
+    let order = mpss_test_province::purchase(local(1), product, "918273");
+    site.node.serving.place_order(site.node.request(), order).await.unwrap_err();
+    let masked = local(1).masked();
+
+    let mut finance = site.staff_user("cai").await;
+    for start in ["/overview".to_owned(), format!("/merchants/{sp}"), "/statistics?rows=result".to_owned()] {
+        let (link, _) = link_with(&finance.get(&start).await.text, &["status=failed", "cause=sp_refused"]);
+        let parts = ["Rows: 2. Total: ¥2.00", &refused[0].to_string(), &refused[1].to_string(), &masked];
+        assert!(!finance.assert_contains(&link, &parts).await.contains(&sold), "{link}");
+    }
+    let (link, figure) = link_with(&finance.get("/overview").await.text, &["status=failed"]);
+    assert!(figure.contains(">3<"), "{figure}");
+    finance.assert_contains(&link, &["Rows: 3.", "Refused without an order"]).await;
+    finance.assert_contains("/operator/orders?status=in_progress", &["Rows: 1.", &others]).await;
+    finance.assert_contains("/operator/orders?min_amount=1.01", &["No matching orders"]).await;
+    finance.assert_contains("/operator/orders?sp=first&q=tea", &["Rows: 4<"]).await;
+
+    let mut merchant = site.staff_user("zhu").await;
+    let (link, _) = link_with(&merchant.get("/sp").await.text, &["cause=payment_declined"]);
+    let page = merchant.assert_contains(&link, &["Rows: 1.", "The buyer could not pay"]).await;
+    assert!(!page.contains(&masked) && !page.contains("wrong_password"), "{page}");
+    for hidden in ["cause=wrong_password".to_owned(), format!("q={others}"), "status=in_progress".to_owned()] {
+        merchant.assert_contains(&format!("/sp/orders?{hidden}"), &["No matching orders"]).await;
+    }
+    merchant.get("/operator/orders").await.assert_error(404, "not_found");
+    for _ in 0..20 {
+        let file = merchant.get("/sp/orders?format=csv").await.text;
+        assert!(file.lines().count() == 5 && !file.contains(&local(1).to_string()), "{file}");
+    }
+    merchant.get("/sp/orders?format=csv").await.assert_error(429, "too_many_requests");
+}
+
+#[tokio::test(start_paused = true)]
+async fn orders_selected_in_the_list_are_counted_and_summed_before_their_refund() {
+    let (site, sp) = site().await;
+    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let sold = [buy(&mut buyer, product, true).await, buy(&mut buyer, product, true).await];
+    let refused = buy(&mut buyer, product, false).await;
+    let mut agent = site.staff_user("mei").await;
+    let list = agent.get("/operator/orders").await.text;
+    let has_checkbox = |id: OrderId| list.contains(&format!("name=\"id\" value=\"{id}\""));
+    assert_eq!([sold[0], sold[1], refused].map(has_checkbox), [true, true, false], "{list}");
+    let one = agent.assert_contains(&format!("{INCIDENTS}?id={}&id={refused}", sold[0]), &["¥1.00"]).await;
+    assert!(!one.contains(&refused.to_string()), "{one}");
+
+    let (all, _) = link_with(&list, &["matching=true"]);
+    let ids = format!("{} {}", sold[1], sold[0]);
+    agent.assert_contains(&all, &["¥2.00", &format!("value=\"{ids}\"")]).await;
+    let made = agent.submit(&all, INCIDENTS, &[("order_ids", &ids), ("selected", "true"), ("reason", "outage")]).await;
+    assert_eq!(made.status, StatusCode::SEE_OTHER, "{}", made.text);
+    let mut checker = site.staff_user("chen").await;
+    checker.assert_contains(&made.location, &["¥2.00"]).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    agent.assert_contains("/operator/orders?status=refunded", &["Rows: 2. Total: ¥2.00"]).await;
 }

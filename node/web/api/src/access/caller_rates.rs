@@ -1,5 +1,7 @@
 //! Token buckets of each caller type.
 
+use std::time::Duration;
+
 use mpss_core::context::Context;
 use mpss_http::failure_budget::FailureBudget;
 use mpss_http::rate_limit::RateLimiter;
@@ -8,6 +10,8 @@ use mpss_http::rate_limit::RateLimiter;
 const SIGN_INS_PER_NAME: u32 = 1;
 /// Sign-in attempts per second from one IP address.
 const SIGN_INS_PER_ADDRESS: u32 = 5;
+/// Exports of orders per hour by one user, or by all users of one SP.
+const EXPORTS_PER_HOUR: u32 = 20;
 
 /// The rate limiters of one node, by caller type.
 pub struct CallerRates {
@@ -21,6 +25,7 @@ pub struct CallerRates {
     pub(super) provinces: RateLimiter,
     pub(super) sign_in_names: RateLimiter,
     pub(super) sign_in_addresses: RateLimiter,
+    pub(super) exports: Option<FailureBudget>,
     /// Each change stores its response, even if it is refused.
     pub(super) changes: Option<FailureBudget>,
     pub(super) partner_changes: Option<FailureBudget>,
@@ -41,6 +46,12 @@ impl CallerRates {
             provinces: rates("http.province_requests_per_second", listener.province_requests_per_second),
             sign_in_names: rates("the fixed limit on sign-ins", SIGN_INS_PER_NAME),
             sign_in_addresses: rates("the fixed limit on sign-ins", SIGN_INS_PER_ADDRESS),
+            exports: FailureBudget::new(
+                "the fixed limit on exports",
+                EXPORTS_PER_HOUR,
+                Duration::from_secs(3_600),
+                context.env.clock.clone(),
+            ),
             changes: FailureBudget::for_changes(
                 "http.caller_changes_max",
                 listener.caller_changes_max,

@@ -13,7 +13,7 @@ use mpss_runtime::real::handshake::Client;
 
 use super::AccessCheck;
 use super::caller_rates::CallerRates;
-use super::guesses::{Secret, Source};
+use super::guesses::{Secret, Source, principal_key};
 use crate::api_request::ApiRequest;
 use crate::api_state::ApiParts;
 
@@ -39,6 +39,11 @@ impl ApiParts {
         let address = address_key(address.parse().ok());
         self.charge(|rates| &rates.sign_in_addresses, address)?;
         name.map_or(Ok(()), |name| self.charge(|rates| &rates.sign_in_names, key_of((name, address))))
+    }
+
+    /// Counts an export of orders against the hourly limit of `principal`.
+    pub fn admit_export(&self, principal: &Principal) -> Result<(), Problem> {
+        self.caller_rates.exports.as_ref().map_or(Ok(()), |budget| budget.charge(principal_key(principal)))
     }
 
     /// Signs in a staff user, within the rate limits and the failure budget of `address`.

@@ -2,6 +2,7 @@
 
 pub mod disputes;
 pub mod order_actions;
+pub mod order_list;
 pub mod recovery;
 pub mod subscriber_view;
 pub mod why;

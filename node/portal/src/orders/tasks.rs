@@ -1,0 +1,67 @@
+//! The tasks on an order.
+
+use mpss_client::OrderResponse;
+use mpss_domain::staff::Permission;
+use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::task::input::{choice, hidden, text, yuan};
+use mpss_pages::task::{Options, Scope, Task};
+use mpss_values::{OrderStatus, ShipmentStatus};
+
+/// Names the order, unless another province has it or it is evicted. The buyer is left out, because this read is not
+/// audited.
+fn add_order(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
+    let request = scope.request;
+    let id = scope.link.get("id");
+    let mut facts = vec![(request.t("订单号", "Order number"), Cell::text(id))];
+    let details = request.read_local(Permission::OrderRead, |state| {
+        let order = state.order(id.parse().ok()?).filter(|order| request.own_sp().is_none_or(|own| own == order.sp))?;
+        Some([
+            (request.t("商品", "Product"), Cell::text(&state.terms_of(order)?.title)),
+            (request.t("订单金额", "Amount of the order"), Cell::yuan(order.amount)),
+            (request.t("已退款", "Refunded"), Cell::yuan_if_any(order.refunded)),
+        ])
+    });
+    facts.extend(details.into_iter().flatten());
+    page.facts(facts);
+}
+
+pub(crate) fn tasks() -> Vec<Task> {
+    let task = |operation, zh: &str, en: &str| Task::new(operation, zh, en).subject(hidden("id")).preface(add_order);
+    let results = [
+        ("accepted", "已交付，交易成功", "Delivered: complete the order"),
+        ("refused", "无法交付，款项退回买家", "Not deliverable: return the money"),
+    ];
+    vec![
+        task("refund_order", "退款", "Refund")
+            .intro(
+                "款项将退回买家的付款账户，退款后无法撤销。",
+                "The money goes back to the account that paid. A refund cannot be undone.",
+            )
+            .done("退款已受理，结果见订单进度。", "The refund is accepted. The timeline shows its result.")
+            .inputs([
+                yuan("amount", "退款金额", "Refund amount").hint("可以只退一部分。", "You can refund a part."),
+                text("reason", "退款原因", "Reason"),
+            ]),
+        task("reverse_order", "冲正", "Reverse")
+            .intro(
+                "撤销整笔交易，款项全额退回买家。冲正后无法恢复。",
+                "The whole order is cancelled and the buyer gets all the money back. This cannot be undone.",
+            )
+            .inputs([text("reason", "冲正原因", "Reason")]),
+        task("record_delivery", "登记交付", "Record delivery").inputs([
+            choice("result", "交付结果", "Result", Options::fixed(results)),
+            text("reason", "说明", "Reason").optional(),
+        ]),
+        task("record_shipment", "登记发货", "Record shipment")
+            .intro("买家将收到含运单号的短信。", "The buyer gets an SMS with the tracking number.")
+            .inputs([text("carrier", "快递公司", "Carrier"), text("tracking_number", "运单号", "Tracking number")]),
+    ]
+}
+
+/// Adds the button that records the shipment of `order`, if it awaits one.
+pub(crate) fn add_shipment_button(page: &mut PageBuilder<'_>, order: &OrderResponse) {
+    let is_kept = matches!(order.status, OrderStatus::Delivered | OrderStatus::PartlyRefunded);
+    if is_kept && order.shipment.as_ref().is_some_and(|shipment| shipment.status == ShipmentStatus::NotShipped) {
+        page.operation_buttons(&["record_shipment"], &[("id", &order.order_id.to_string())]);
+    }
+}
