@@ -9,7 +9,7 @@ use mpss_domain::Msisdn;
 use mpss_pages::form::Fields;
 use mpss_pages::layout::{FormError, Layout, yuan};
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_values::AccountKind;
+use mpss_values::{AccountKind, AccountStatus};
 
 /// The kinds of account, in the order in which pages list them.
 pub(super) const KINDS: [AccountKind; 3] = [AccountKind::StoredValue, AccountKind::Communication, AccountKind::Bank];
@@ -42,6 +42,11 @@ impl Accounts {
     /// Returns `true` if the form `name` of `account` was submitted.
     fn is_submitted(&self, account: &AccountResponse, name: &str) -> bool {
         self.about == account.account_id.as_str() && self.form == name
+    }
+
+    /// Returns `true` if a withdrawal has a card to go to.
+    fn has_card(&self) -> bool {
+        self.accounts.iter().any(|account| account.kind == AccountKind::Bank && account.status != AccountStatus::Closed)
     }
 
     /// Returns the submitted value of a limit, or else the current one.

@@ -297,6 +297,8 @@ async fn withdrawal_needs_an_identity_a_card_and_the_sms_code() {
     let action = format!("/accounts/{}/withdraw", site.node.open(local(1), Money::yuan(500)).await);
     let mut browser = site.browser();
     browser.sign_in(local(1), TEST_PASSWORD).await;
+    let without_card = browser.assert_contains("/accounts", &["You have no linked bank card"]).await;
+    assert!(!without_card.contains(&action));
     let form = [("amount", "300"), PASSWORD];
     browser.submit("/accounts", &action, &form).await.assert_error(422, "identity_required");
     browser.submit("/identity", "/identity", &[("full_name", NAME), ("id_number", ID_NUMBER)]).await;
