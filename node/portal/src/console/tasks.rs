@@ -179,7 +179,11 @@ fn add_invitation(page: &mut PageBuilder<'_>, response: &Value) {
         "邀请链接仅显示这一次，请现在复制并发给本人。复核通过后一天内有效，激活码由复核人另行告知本人。",
         "This invitation is shown only once: copy it now, and send it to the user. It is valid for a day after the approval. The checker gives the user the activation code.",
     ));
-    page.codes(vec![format!("{}{path}", request.own_origin().unwrap_or_default())]);
+    let origin = request.own_origin();
+    page.codes(vec![format!("{}{path}", origin.unwrap_or_default())]);
+    if origin.is_none() {
+        page.hint(request.t("请在链接前加上本控制台的网址。", "Put the address of this console before the link."));
+    }
 }
 
 fn validity() -> Input {
@@ -187,9 +191,13 @@ fn validity() -> Input {
 }
 
 fn sources() -> Input {
-    let zh = "每行一个 IP 地址或网段，如 10.44.9.7 或 10.44.9.0/24，最多 16 行。";
-    let en = "One address or network per line, such as 10.44.9.7 or 10.44.9.0/24; at most 16.";
-    lines(text("from", "允许的来源地址", "Allowed addresses")).blank("不限", "Anywhere").hint(zh, en).rule(zh, en)
+    lines(text("from", "允许的来源地址", "Allowed addresses"))
+        .blank("不限", "Anywhere")
+        .hint(
+            "IP 地址或网段，如 10.44.9.7 或 10.44.9.0/24。",
+            "Addresses or networks, such as 10.44.9.7 or 10.44.9.0/24.",
+        )
+        .rule("每行须为一个 IP 地址或网段，最多 16 行。", "Each line must be an address or a network; at most 16.")
 }
 
 fn cash_limit() -> Input {
