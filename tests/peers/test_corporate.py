@@ -242,12 +242,17 @@ def test_administrator_sees_the_totals_and_adds_a_member(site, browser, portal, 
     browser.screenshot("members")
     browser.follow("添加成员")
     number, form = "18929000009", "main form:has([name=rule])"
-    for choice in ("[name=rule][value=by_item]", "[name=items][value=monthly]", "[name=items][value=data]"):
-        browser.press(choice)
-    browser.submit(form, msisdn=IN_BEIJING, cap_data="15")
+    browser.choose("[name=rule]", "by_item")
+    browser.choose("[name='items.0.item']", "monthly")
+    browser.press("[name=add_row]")
+    browser.choose("[name='items.1.item']", "data")
+    browser.fill(form, **{"msisdn": IN_BEIJING, "'items.1.cap'": "15"})
+    send = f"{form} button:not([name])"
+    browser.press(send)
     browser.expect_refusal("member_elsewhere")
     browser.screenshot("member-refused")
-    browser.submit(form, msisdn=number)
+    browser.fill(form, msisdn=number)
+    browser.press(send)
     browser.one("[role=status]")
     browser.screenshot("member-added")
     expect("the member's items", answered.read(f"{answered.path}/members/{number}")["items"], [{"item": "monthly"}, {"item": "data", "cap": "15.00"}])
@@ -267,9 +272,10 @@ def test_administrator_uploads_the_member_file_and_reads_its_errors(workdir, bro
     browser.press("main form:has([name=file]) button")
     browser.screenshot("member-file-results")
     expect("the figures", re.findall(r"\d+", browser.one("ul.figures").text), ["1000", "988", "12"])
+    columns = {"line": "整行", "msisdn": "手机号码", "rule": "代付规则", "amount": "每月金额", "items": "费项", "payer_id": "付费账户编号"}
     # A row has the line, the number if it is valid, the field, and a reason in Chinese.
-    rows = re.findall(r"^(\d+)\s+(?:\d{11}\s+)?([a-z_]+)\s+[一-龥]", browser.one("tbody").text, re.MULTILINE)
-    expect("lines and fields", rows, [(str(number), line.field) for number, line in planted.items()])
+    rows = re.findall(r"^(\d+)\s+(?:\d{11}\s+)?([一-龥]+)\s+[一-龥]", browser.one("tbody").text, re.MULTILINE)
+    expect("lines and fields", rows, [(str(number), columns[line.field]) for number, line in planted.items()])
 
 
 # --- The collection -----------------------------------------------------------------------------------------

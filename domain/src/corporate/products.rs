@@ -57,9 +57,12 @@ fn describe(method: SettlementMethod) -> Value {
 
 impl StaffCommand for ChangeCorporateProduct {
     fn case(&self, state: &State) -> Case {
+        let payer = state.coverage_by(self.customer, BilledNumber::Product(self.number));
+        let payer = payer.map(|coverage| coverage.payer.to_string());
         let (permission, method, after) = match &self.change {
             CorporateProductChange::Register { name, method } => {
-                (Permission::CorporateProductSet, Some(*method), json!({ "name": name, "paid": describe(*method) }))
+                let after = json!({ "name": name, "paid": describe(*method), "payer_id": payer });
+                (Permission::CorporateProductSet, Some(*method), after)
             }
             CorporateProductChange::Cover { payer, .. } => {
                 (Permission::MemberSet, None, json!({ "payer_id": payer.to_string() }))
@@ -73,10 +76,9 @@ impl StaffCommand for ChangeCorporateProduct {
             }
             CorporateProductChange::Terminate => (Permission::CorporateProductSet, None, json!({ "terminated": true })),
         };
-        let before = state.corporate_product(self.customer, self.number).ok().map(|product| {
-            let payer = state.coverage(BilledNumber::Product(self.number)).map(|coverage| coverage.payer.to_string());
-            json!({ "name": product.name, "paid": describe(product.method()), "payer_id": payer })
-        });
+        let before = state.corporate_product(self.customer, self.number).ok();
+        let before = before
+            .map(|product| json!({ "name": product.name, "paid": describe(product.method()), "payer_id": payer }));
         let mut case = Case::of_corporate(permission, self.customer);
         case.about.push(self.number.to_string());
         case.customer(method.and_then(SettlementMethod::handset)).before(before).after(after)

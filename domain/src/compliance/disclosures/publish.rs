@@ -26,9 +26,11 @@ pub struct PublishServiceAgreement {
 
 impl StaffCommand for PublishServiceAgreement {
     fn case(&self, state: &State) -> Case {
-        let current = state.active_agreement();
+        // A request that is older than an announcement must not withdraw it unnoticed.
+        let current = state.announced_agreement().unwrap_or_else(|| state.active_agreement());
         let before = json!({ "sha256": hex::encode(current.sha256) });
-        Case::new(Permission::ServiceAgreementPublish, "service-agreement").before(before).after(json!({
+        let latest = state.service_agreements().last().map(|row| row.version);
+        Case::new(Permission::ServiceAgreementPublish, "service-agreement").before(before).undoes(latest).after(json!({
             "sha256": hex::encode(self.text.sha256()),
             "effective_on": self.first_day.map(|day| day.to_string()),
             "changes_zh": self.changes.zh,

@@ -11,36 +11,21 @@ pub(crate) const DONE: &str = "done";
 const NOTICES: &[(&str, &str, &str)] = &[
     ("suspend_sp", "已停用该商户。", "The merchant was suspended."),
     ("work_order_passed_on", "工单已转出。", "The work order was passed on."),
-    ("product_approved", "商品已通过审核。", "The product was approved."),
-    ("product_rejected", "商品已驳回。", "The product was rejected."),
-    ("product_published", "商品已上架。", "The product was published."),
-    ("product_withdrawn", "商品已下架。", "The product was withdrawn."),
     ("terminal_registered", "登记成功。", "The registration is complete."),
-    ("block_terminal", "已停用，不能再用于收款。", "It was blocked and takes no more payments."),
     (
         "refund_held",
         "可用资金不足，退款已暂缓，待资金补足或平台审核后退回。请勿重复退款。",
         "The refund is held until your funds cover it or the operator approves it. Do not refund again.",
     ),
     ("sale_refunded", "退款已提交。", "The refund was submitted."),
-    ("record_sp_review", "复审结果已登记。", "The review was recorded."),
     ("awaits_approval", "已提交，复核通过后生效。", "Submitted. It takes effect when a second user approves it."),
     ("case_frozen", "已冻结该客户的全部账户。", "All accounts of the customer are frozen."),
     ("case_decided", "认定结果已保存。", "The decision was saved."),
     ("change_saved", "已保存。", "Saved."),
-    ("member_set", "代付规则已保存。", "The member's rule was saved."),
-    ("member_removed", "成员已移除。", "The member was removed."),
-    ("product_covered", "已为该产品设置代付。", "The product is now covered."),
-    ("product_uncovered", "已取消该产品的代付。", "The product's coverage has ended."),
     (
         "prepayment_started",
         "已向银行发起扣款，结果见预存记录。",
         "The debit was sent to the bank. See Prepayments for its result.",
-    ),
-    (
-        "collection_started",
-        "已重新发起托收，结果见托收记录。",
-        "The debit was sent to the bank. See Collections for its result.",
     ),
 ];
 

@@ -6,7 +6,7 @@ use crate::builder::{Cell, PageBuilder, Tone};
 use crate::routes::{
     AGREEMENTS, ALARMS, APPLICATIONS, AUDIT, BACKTESTS, CASH, CLUSTER, DAYS, DIFFERENCES, DISPUTES, LEDGER, MERCHANTS,
     NATION, NUMBER_PLAN, ORDERS, OVERVIEW, POLICIES, REGULATOR_REPORTS, REVIEW, RISK_CASES, SERVICE, SETTLEMENT,
-    SETTLEMENTS, SP_TILL, STATISTICS, TOKENS, USERS, WORK_ORDERS,
+    SETTLEMENTS, SP_TICKETS, SP_TILL, STATISTICS, TOKENS, USERS, WORK_ORDERS,
 };
 
 /// Returns the URL, and the Chinese and English label, of each everyday task of a role, the most frequent first.
@@ -32,15 +32,18 @@ const fn everyday_tasks(role: Role) -> &'static [(&'static str, &'static str, &'
             (SETTLEMENTS, "结算与出款", "Settle and pay out"),
             (AGREEMENTS, "修改协议与费率", "Change agreements and fees"),
             (DAYS, "查看日终轧账", "Check the day-end close"),
+            ("/tasks/upload_phone_bill_file?back=/corporate/bill-files", "导入话费账单", "Import a bill file"),
         ],
         Role::Reviewer => &[
             (REVIEW, "审核商品", "Review products"),
             (APPLICATIONS, "办理商户入驻", "Admit a merchant"),
             (MERCHANTS, "查找商户", "Find a merchant"),
+            ("/corporate", "办理集团客户业务", "Serve a corporate customer"),
         ],
         Role::Operator => &[
             (ALARMS, "处理告警", "Handle alarms"),
             (CLUSTER, "维护或更换节点", "Maintain or replace a node"),
+            (ORDERS, "查找订单", "Find orders"),
             (POLICIES, "修改限额与策略", "Change limits and policies"),
             (MERCHANTS, "查找商户", "Find a merchant"),
             (NUMBER_PLAN, "更新号段表", "Update the number plan"),
@@ -66,7 +69,8 @@ const fn everyday_tasks(role: Role) -> &'static [(&'static str, &'static str, &'
         Role::Sp => &[
             ("/sp/orders", "查单与退款", "Find or refund an order"),
             (SP_TILL, "收款", "Take a payment"),
-            ("/sp/upload", "上传商品", "Upload a product"),
+            (SP_TICKETS, "检票", "Check a ticket"),
+            ("/tasks/upload_product?back=/sp/products", "添加商品", "Add a product"),
             (SETTLEMENT, "查看结算", "See settlements"),
         ],
         Role::Corporate => &[

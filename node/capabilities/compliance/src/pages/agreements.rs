@@ -1,9 +1,8 @@
-//! The versions of the subscribers' service agreement, and the publication of a new one.
+//! The versions of the subscribers' service agreement.
 
-use mpss_api::ApiProblem;
-use mpss_client::compliance::disclosures::{self, DisclosureText, ServiceAgreementDraft, ServiceAgreementResponse};
+use mpss_client::compliance::disclosures::{self, DisclosureText, ServiceAgreementResponse};
 use mpss_domain::staff::Permission;
-use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
 use mpss_pages::lang::Lang;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
@@ -12,14 +11,8 @@ use mpss_values::AgreementStatus;
 
 use crate::pages::forms;
 
-const NEW: &str = "/compliance/agreements/new";
-
 pub(crate) fn pages() -> Vec<Page> {
-    vec![
-        Page::at(SERVICE_AGREEMENTS).get(list),
-        Page::at(NEW).get(show_form).post(publish),
-        Page::at("/compliance/agreements/{id}").get(show),
-    ]
+    vec![Page::at(SERVICE_AGREEMENTS).get(list), Page::at("/compliance/agreements/{id}").get(show)]
 }
 
 fn status(lang: Lang, row: &ServiceAgreementResponse) -> Cell {
@@ -42,9 +35,7 @@ async fn list(request: PageRequest) -> PageResult {
     let mut approvals = forms::pending(&request).await;
     approvals.retain(|approval| forms::needs(approval, Permission::ServiceAgreementPublish));
     let mut page = PageBuilder::named(&request, SERVICE_AGREEMENTS);
-    if request.can(Permission::ServiceAgreementPublish) {
-        page.button(lang.t("发布新版本", "Publish a new version"), NEW);
-    }
+    page.operation_buttons(&["publish_service_agreement"], &[]);
     forms::add_pending(&mut page, &approvals);
     if found.sending_notices {
         page.note(
@@ -82,71 +73,8 @@ async fn show(request: PageRequest) -> PageResult {
         ("SHA-256", Cell::text(&row.sha256)),
     ]);
     if let Some(DisclosureText { zh, en }) = &row.text {
-        page.columns(|page| {
-            for (language, text) in [(lang.t("中文", "Chinese"), zh), (lang.t("英文", "English"), en)] {
-                page.panel(language, None, |page| text.lines().for_each(|line| page.paragraph(line)));
-            }
-        });
+        page.card("text", |page| lang.t(zh, en).lines().for_each(|line| page.paragraph(line)));
+        page.links(vec![Cell::text(lang.t("查看英文文本", "Show the Chinese text")).link(&page.layout.other_language)]);
     }
     Ok(page.render(None))
-}
-
-async fn show_form(request: PageRequest) -> PageResult {
-    render_form(&request, None).await
-}
-
-async fn publish(request: PageRequest) -> PageResult {
-    request.require_staff(Permission::ServiceAgreementPublish)?;
-    let text = |name: &str| request.form.get(name).to_owned();
-    let call = disclosures::publish(&ServiceAgreementDraft {
-        text_zh: text("text_zh"),
-        text_en: text("text_en"),
-        changes_zh: text("changes_zh"),
-        changes_en: text("changes_en"),
-        effective_on: request.form.non_empty("effective_on").map(Into::into),
-    });
-    match forms::submit(&request, call, SERVICE_AGREEMENTS, "change_saved").await {
-        Ok(redirect) => Ok(redirect),
-        Err(problem) => render_form(&request, Some(&problem)).await,
-    }
-}
-
-/// Shows the form, which starts with the text of the newest version.
-async fn render_form(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResult {
-    request.require_staff(Permission::ServiceAgreementPublish)?;
-    let (lang, api) = (request.lang, request.api());
-    let found = request.or_error_page(api.call(disclosures::agreements(&[("limit", "1")])).await)?;
-    let version = found.versions.first().map_or(1, |row| row.version);
-    let newest = request.or_error_page(api.call(disclosures::agreement(version)).await)?;
-    let mut page = PageBuilder::new(request, lang.t("发布新版服务协议", "Publish a new service agreement"), NEW);
-    let earliest = &found.earliest_effective_on;
-    page.hint(&lang.t(
-        format!("每行为一段。复核通过后，系统将短信通知本省全部用户。如今日通过复核，最早于 {earliest} 生效。"),
-        format!("Each line is a paragraph. After the approval, every subscriber of this province gets an SMS. A version that is approved today applies from {earliest} at the earliest."),
-    ));
-    if newest.status == AgreementStatus::Announced {
-        page.note(&lang.t(
-            format!("第 {version} 版已公告但尚未生效，发布新版本将撤回该版。"),
-            format!("Version {version} is announced and not active yet. A new version withdraws it."),
-        ));
-    }
-    let (DisclosureText { zh, en }, form) = (newest.text.unwrap_or_default(), &request.form);
-    let area = |name: &'static str, label: &'static str, current: &str| {
-        Field::text_area(name, label).value(form.non_empty(name).unwrap_or(current)).required()
-    };
-    let line = |name: &'static str, label: &'static str| {
-        Field::input(name, label, "maxlength=1000").value(form.get(name)).required()
-    };
-    let fields = [
-        area("text_zh", lang.t("中文全文", "Chinese text"), &zh),
-        area("text_en", lang.t("英文全文", "English text"), &en),
-        line("changes_zh", lang.t("修改摘要（中文）", "Summary of the changes, in Chinese")),
-        line("changes_en", lang.t("修改摘要（英文）", "Summary of the changes, in English")),
-        Field::day("effective_on", lang.t("生效日期（留空则取最早日期）", "First day (empty for the earliest)"))
-            .value(form.get("effective_on")),
-        forms::purpose_field(request),
-    ];
-    let form = fields.into_iter().fold(Form::post(NEW).vertical(), Form::field);
-    page.form(form.button(lang.t("提交复核", "Request approval")));
-    Ok(page.render(problem))
 }

@@ -20,7 +20,7 @@ const FIELDS: Names = Names(&[
     ("action", "措施", "Measure"),
     ("status", "状态", "Status"),
     ("receipt_number", "监管回执编号", "Regulator's receipt"),
-    ("days", "天数", "Days"),
+    ("days", "有效期", "Valid for"),
     ("entry", "条目编号", "Entry"),
     ("kind", "对象类型", "Kind of party"),
     ("mode", "限制方式", "Mode"),
@@ -37,7 +37,7 @@ const ACTIONS: Names = Names(&[
 ]);
 
 /// Returns the subject and all changes of an approval request; `None` if it is not about the policy file, a risk case,
-/// the blocklist, a merchant's risk grade or the service agreement.
+/// the blocklist, a person's identity, a merchant's risk grade or the service agreement.
 pub fn describe_request(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
     match Permission::from_name(&approval.permission)? {
         Permission::PolicySet | Permission::PolicyPublish | Permission::AgreementSet
@@ -47,6 +47,14 @@ pub fn describe_request(request: &PageRequest, approval: &ApprovalResponse) -> O
         }
         Permission::RiskCaseReport | Permission::RiskCaseRelax | Permission::BlocklistSet => {
             Some(measure(request, approval))
+        }
+        Permission::PersonAccess => {
+            let party = |word: &String| match word.strip_prefix("person:") {
+                Some(code) => format!("{} {code}", request.t("客户编码", "Customer code")),
+                None => word.clone(),
+            };
+            let subject = Cell::text(approval.about.iter().map(party).collect::<Vec<_>>().join(" · "));
+            Some(Description { subject, ..Description::default() })
         }
         Permission::SpGrade => grade_change(request, approval),
         Permission::ServiceAgreementPublish => agreement(request, approval),
@@ -64,8 +72,12 @@ fn measure(request: &PageRequest, approval: &ApprovalResponse) -> Description {
         Cell::text(lang.t(&sentence.zh, &sentence.en)).link(format!("{RISK_CASES}/{id}")).caption(id)
     });
     let parties = approval.about.iter().filter(|word| *word != "blocklist" && word.parse::<WorkOrderId>().is_err());
+    let named = |party: &String| {
+        let merchant = |state: &State| Some(format!("{} · {party}", state.sp(party.parse().ok()?)?.name));
+        request.read_local(Permission::SpRead, merchant).unwrap_or_else(|| party.clone())
+    };
     Description {
-        subject: Cell::text(parties.map(String::as_str).collect::<Vec<_>>().join(" · ")),
+        subject: Cell::text(parties.map(named).collect::<Vec<_>>().join(" · ")),
         facts: vec![(lang.t("风险事件", "Risk case"), seen.unwrap_or_default())],
         tables: vec![(lang.t("申请内容", "Request"), fields(lang, &approval.changes))],
         ..Description::default()
@@ -92,13 +104,14 @@ fn fields(lang: Lang, changes: &[ApprovalChange]) -> Table {
             }
             Cell::text(match change.field.as_str() {
                 "action" => name(&ACTIONS, lang, text),
+                "days" if !text.is_empty() => return Cell::text(format!("{text} {}", lang.t("天", "days"))),
                 "status" | "kind" | "mode" => labelled::find(lang, text, TYPES).unwrap_or(text),
                 _ => text,
             })
         };
         [Cell::text(name(&FIELDS, lang, &change.field)), value(&change.before), value(&change.after)]
     });
-    Table::new(lang.t(["字段", "变更前", "变更后"], ["Field", "Current", "Proposed"])).side_by_side().with_rows(rows)
+    Table::new(lang.t(["项目", "变更前", "变更后"], ["Item", "Current", "Proposed"])).side_by_side().with_rows(rows)
 }
 
 fn agreement(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {

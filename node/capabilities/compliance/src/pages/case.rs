@@ -284,7 +284,7 @@ fn add_actions(page: &mut PageBuilder<'_>, heading: &str, all: &[Action], possib
         let is_submitted = request.path == path;
         let value = |name: &str, default: &str| if is_submitted { request.form.get(name) } else { default }.to_owned();
         let days = |attributes: &'static str, default: &str| {
-            Field::input("days", lang.t("天数", "Days"), attributes).value(value("days", default))
+            Field::input("days", lang.t("有效期（天）", "Valid for (days)"), attributes).value(value("days", default))
         };
         let mut fields = match action {
             "block" => vec![

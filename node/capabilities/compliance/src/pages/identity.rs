@@ -53,7 +53,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     let path = format!("{PERSONS}/{code}");
     let mut approvals = forms::pending(request).await;
     approvals.retain(|approval| approval.about.contains(&format!("person:{code}")));
-    let mut facts = vec![(lang.t("客户识别编码", "Customer code"), Cell::text(code))];
+    let mut facts = vec![(lang.t("客户编码", "Customer code"), Cell::text(code))];
     if is_readable {
         let identity = request.or_error_page(request.api().call(persons::full_identity(code)).await)?;
         facts.push((lang.t("姓名", "Name"), Cell::text(identity.full_name)));

@@ -90,10 +90,8 @@ pub(crate) async fn ask_family_plans(api: &ApiState, lines: &mut [MemberLine]) -
 
 /// Parses the first month of a coverage.
 pub(crate) fn since(text: Option<&str>) -> Result<Option<Month>, Problem> {
-    let invalid = |IdError(detail)| {
-        Problem::field(ErrorCode::InvalidValue, "since", detail)
-            .in_chinese("请输入月份，如 2026-11")
-    };
+    let invalid =
+        |IdError(detail)| Problem::field(ErrorCode::InvalidValue, "since", detail).in_chinese("请输入月份，如 2026-11");
     text.map(|text| text.parse::<Month>().map_err(invalid)).transpose()
 }
 
@@ -137,7 +135,8 @@ pub(crate) fn rule(name: &str, fixed: Option<&str>, items: &[CorporateCoveredIte
     for CorporateCoveredItem { item, cap } in items {
         let item = field::parse("items", item)?;
         if covered.iter().any(|known| known.item == item) {
-            return Err(Problem::field(ErrorCode::DuplicateField, "items", format!("{} occurs twice", item.name())));
+            return Err(Problem::field(ErrorCode::DuplicateField, "items", format!("{} occurs twice", item.name()))
+                .in_chinese("同一费项只能出现一次"));
         }
         covered.push(CoveredItem { item, cap: cap.as_deref().map(|cap| positive("items", cap)).transpose()? });
     }

@@ -34,7 +34,9 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 /// The columns. A file has each at most once, in any order.
-const COLUMNS: [&str; 5] = ["msisdn", "rule", "amount", "items", "payer_id"];
+pub(crate) const COLUMNS: [&str; 5] = ["msisdn", "rule", "amount", "items", "payer_id"];
+/// The Chinese names of the [`COLUMNS`], which a header may have instead.
+pub(crate) const CHINESE_COLUMNS: [&str; 5] = ["手机号码", "代付规则", "每月金额", "费项", "付费账户编号"];
 /// The number of lines of an administrator's file in one command.
 const PART_LINES: usize = 250;
 
@@ -49,7 +51,7 @@ struct Line {
 /// Upload a file of members.
 ///
 /// The file is CSV whose header names the columns `msisdn`, `rule`, `amount`, `items` and `payer_id` in any order.
-/// Items look like `monthly;voice;data:15.00`, amounts are in yuan, and rules and items may have their Chinese names.
+/// Items look like `monthly;voice;data:15.00`, amounts are in yuan, and columns, rules and items may be named in Chinese.
 /// Members that the file does not list are unchanged, and uploading the same file again is safe. The response is
 /// streamed as one JSON object per line, and the last one has the totals.
 ///
@@ -100,6 +102,10 @@ fn read(
     consent: Consent,
 ) -> Result<Vec<Line>, Problem> {
     let is_required = |column: usize| column < 2 || COLUMNS[column] == "payer_id" && payer.is_none();
+    let header: StringRecord = header
+        .iter()
+        .map(|name| CHINESE_COLUMNS.iter().position(|known| *known == name).map_or(name, |column| COLUMNS[column]))
+        .collect();
     let columns = column_indexes(&header, COLUMNS, is_required)?;
     let mut first = BTreeMap::<Msisdn, u64>::new();
     let mut lines = Vec::new();

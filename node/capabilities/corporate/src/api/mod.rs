@@ -6,7 +6,7 @@ mod collections;
 mod coverage;
 mod customers;
 mod lines;
-mod member_files;
+pub(crate) mod member_files;
 mod members;
 mod payers;
 pub(crate) mod phone_bills;

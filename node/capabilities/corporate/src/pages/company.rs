@@ -111,8 +111,8 @@ impl<'a> Company<'a> {
     pub(super) fn no_payer_text(&self) -> &'static str {
         if self.is_opened_by_staff() {
             self.t(
-                "暂无可用的付费账户，可在客户资料页开立。",
-                "There is no open payer account. Open one in the profile.",
+                "暂无可用的付费账户。托收协议生效后，审核员或财务可在“总览”中开立。",
+                "There is no open payer account. Once the mandate is confirmed, a reviewer or finance opens one on the overview.",
             )
         } else {
             self.t(

@@ -66,19 +66,6 @@ const REMEDIES: &[(&str, &str, &str, &str)] = &[
         "A cap must be above zero, in yuan, with at most two decimal places.",
     ),
     ("items", "", "费项名称有误，请对照格式说明填写。", "An item is unknown. See the list under File format."),
-    (
-        "credit_code",
-        "invalid_value",
-        "统一社会信用代码有误，请对照营业执照核对全部18位。",
-        "This credit code is not valid. Compare its 18 characters with the licence.",
-    ),
-    ("account_number", "invalid_value", "银行账号应为8至28位数字。", "An account number has 8 to 28 digits."),
-    (
-        "reference",
-        "invalid_value",
-        "托收协议号只能包含英文字母、数字和连字符（-），最多32位。",
-        "A mandate number has up to 32 letters, digits and hyphens.",
-    ),
     ("payer_id", "", "付费账户编号缺失或格式有误。", "The ID of the payer account is missing or not valid."),
     (
         "line",

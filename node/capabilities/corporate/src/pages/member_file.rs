@@ -9,6 +9,7 @@ use mpss_client::corporate::members::{self, CorporateMemberFileLine, CorporateMe
 use mpss_client::{FileLineCounts, FileLineError};
 use mpss_domain::corporate::coverages::FeeItem;
 use mpss_domain::staff::Permission;
+use mpss_domain::{LogTime, Month};
 use mpss_http::ErrorCode;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::lang::Lang;
@@ -18,7 +19,7 @@ use mpss_pages::upload::Upload;
 
 use super::company::Company;
 use super::labels;
-use super::members::{consent_field, since_field};
+use crate::api::member_files::{CHINESE_COLUMNS, COLUMNS};
 
 const PATH: &str = "/member-file";
 /// Maximum size of a file, in bytes, as in the API.
@@ -48,7 +49,8 @@ pub(super) async fn template(request: PageRequest) -> PageResult {
         "189xxxx0001,full,,\r\n189xxxx0002,fixed,50.00,\r\n189xxxx0003,by_item,,monthly;voice;data:15.00\r\n",
     );
     // Spreadsheets need the byte order mark to detect UTF-8.
-    let file = format!("\u{feff}msisdn,rule,amount,items\r\n{examples}");
+    let header = request.t(CHINESE_COLUMNS, COLUMNS)[..4].join(",");
+    let file = format!("\u{feff}{header}\r\n{examples}");
     Ok(request.attachment(([(CONTENT_TYPE, "text/csv; charset=utf-8")], file).into_response(), "members.csv"))
 }
 
@@ -124,6 +126,28 @@ fn render(company: &Company<'_>, report: Option<&Report>, problem: Option<&ApiPr
     page.render_with(status_of(problem), problem.map(|problem| file_error(lang, problem)))
 }
 
+/// Returns the field with which staff choose the first month of a coverage.
+fn since_field(company: &Company<'_>) -> Field {
+    let (request, lang) = (company.request, company.lang);
+    let previous = Month::at(LogTime(request.portal.now_ms())).minus(1).to_string();
+    let months = [("", lang.t("本月", "This month")), (previous.as_str(), lang.t("上月", "Last month"))];
+    Field::select("since", lang.t("生效月份", "Since"), months).value(request.form.get("since"))
+}
+
+/// Returns the field with which staff say how new members consent.
+fn consent_field(company: &Company<'_>) -> Field {
+    let lang = company.lang;
+    let ways = [("", lang.t("短信确认", "By SMS")), ("signed", lang.t("机主已签署同意书", "The owner has signed"))];
+    Field::select("consent", lang.t("成员确认方式", "Member's consent"), ways)
+        .value(company.request.form.get("consent"))
+}
+
+/// Returns the heading of a column of the file in the page's language.
+fn column_name(lang: Lang, column: &str) -> &str {
+    let position = COLUMNS.iter().position(|known| *known == column);
+    position.map_or(column, |position| lang.t(CHINESE_COLUMNS[position], column))
+}
+
 fn add_report(company: &Company<'_>, page: &mut PageBuilder<'_>, Report { rejected, counts }: &Report) {
     let lang = company.lang;
     if let Some(FileLineCounts { accepted, refused, .. }) = *counts {
@@ -140,7 +164,7 @@ fn add_report(company: &Company<'_>, page: &mut PageBuilder<'_>, Report { reject
             "Some lines could not be processed now. Upload the same file again later.",
         ));
     }
-    let headings = lang.t(["行号", "手机号码", "字段", "原因"], ["Line", "Mobile number", "Field", "Reason"]);
+    let headings = lang.t(["行号", "手机号码", "有误的列", "原因"], ["Line", "Mobile number", "Column", "Reason"]);
     let table = Table::new(headings).with_rows(rejected.iter().take(REJECTED_SHOWN_MAX).map(|line| {
         let FileLineError { refused: code, field, .. } = &line.error;
         let field = field.as_deref().unwrap_or_default();
@@ -151,7 +175,7 @@ fn add_report(company: &Company<'_>, page: &mut PageBuilder<'_>, Report { reject
         [
             Cell::count(line.line),
             Cell::maybe(line.msisdn.as_ref()),
-            Cell::text(if field == "line" { lang.t("整行", "Whole line") } else { field }),
+            Cell::text(if field == "line" { lang.t("整行", "Whole line") } else { column_name(lang, field) }),
             Cell::text(sentence),
         ]
     }));
@@ -166,12 +190,12 @@ fn add_report(company: &Company<'_>, page: &mut PageBuilder<'_>, Report { reject
 
 /// Words the rejection of a whole file.
 fn file_error(lang: Lang, problem: &ApiProblem) -> FormError {
-    let column = problem.field.as_deref().unwrap_or_default();
+    let column = column_name(lang, problem.field.as_deref().unwrap_or_default());
     let text = match problem.code.as_str() {
         // The API echoes `?` for each character that is not printable ASCII, as in a Chinese heading or a workbook.
         "unknown_field" if column.contains('?') => lang
             .t(
-                "文件未导入：第一行的列名只能是 msisdn、rule、amount、items 和 payer_id。\
+                "文件未导入：第一行的列名只能是手机号码、代付规则、每月金额、费项和付费账户编号。\
                  请删除姓名等其他列，并将文件另存为“CSV（逗号分隔）”格式。",
                 "Nothing was imported: the first line may name only the columns msisdn, rule, amount, items and \
                  payer_id. Delete other columns, such as names, and save the file as CSV (comma delimited).",
@@ -243,5 +267,6 @@ fn add_format(lang: Lang, page: &mut PageBuilder<'_>) {
         ],
     ];
     let table = Table::new(lang.t(["列名", "内容", "示例"], ["Column", "Content", "Example"]));
-    page.table(table.with_rows(columns.map(|cells| cells.map(Cell::text))));
+    let rows = columns.map(|[column, content, example]| [column_name(lang, column), content, example].map(Cell::text));
+    page.table(table.with_rows(rows));
 }

@@ -21,20 +21,17 @@ pub(crate) fn pages() -> Vec<Page> {
         Page::at("/corporate/{id}").get(overview::show),
         Page::at("/corporate/{id}/payer-accounts/{payer}").get(payer::show),
         Page::at("/corporate/{id}/payer-accounts/{payer}/prepayment").get(payer::confirm).post(payer::prepay),
-        Page::at("/corporate/{id}/payer-accounts/{payer}/collection").post(payer::collect),
         Page::at("/corporate/{id}/payer-accounts/{payer}/statements/{cycle}").get(statements::show),
         Page::at("/corporate/{id}/payer-accounts/{payer}/statements/{cycle}/file").get(statements::file),
         Page::at("/corporate/{id}/statements").get(statements::list),
         Page::at("/corporate/{id}/members").get(members::list),
         Page::at("/corporate/{id}/members/ended").get(members::list_ended),
-        Page::at("/corporate/{id}/members/new").get(members::show).post(members::save),
-        Page::at("/corporate/{id}/members/{msisdn}").get(members::show).post(members::save),
-        Page::at("/corporate/{id}/members/{msisdn}/removal").post(members::remove),
+        Page::at("/corporate/{id}/members/new").get(members::new),
+        Page::at("/corporate/{id}/members/{msisdn}").get(members::show),
         Page::at("/corporate/{id}/member-file").get(member_file::show),
         Page::at("/corporate/{id}/member-file/template").get(member_file::template),
         Page::at("/corporate/{id}/member-file/upload").upload(member_file::upload),
         Page::at("/corporate/{id}/products").get(products::list),
-        Page::at("/corporate/{id}/products/{product}").post(products::change),
     ];
     pages.extend(staff::pages());
     pages

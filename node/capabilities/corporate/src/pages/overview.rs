@@ -7,10 +7,10 @@ use mpss_pages::builder::{Cell, Chart, PageBuilder, Series, Unit};
 use mpss_pages::lang::Lang;
 use mpss_pages::paging::ListPage;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_values::PayerStatus;
+use mpss_values::{CorporateStatus, PayerStatus};
 
 use super::company::{Company, payer_path, read};
-use super::{labels, payer};
+use super::{labels, members, payer};
 
 /// Number of payer accounts on a page. Each takes two requests to the API.
 const PAYERS_PER_PAGE: usize = 5;
@@ -30,8 +30,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
 
     let mut page = company.page(&company.customer.name, "");
-    if request.can(Permission::MemberSet) && !company.usable_payers().is_empty() {
-        page.button(company.t("添加成员", "Add member"), company.path("/members/new"));
+    if !company.is_opened_by_staff() && !company.usable_payers().is_empty() {
+        page.everyday_tasks();
+    } else if let Some((label, link)) = members::addition(&company) {
+        page.button(label, link);
+    }
+    if company.customer.status == CorporateStatus::Active {
+        page.operation_buttons(&["open_payer_account"], &[("id", company.id())]);
     }
     payer::add_customer_warning(&company, &mut page);
     for (payer, _, collections) in &shown {
@@ -78,6 +83,13 @@ fn add_totals(
             (company.t("应付金额", "Amount due"), payer::amount_due(company.lang, payer)),
         ]);
         page.facts(payer::facts(company, payer));
+        let here = company.path(&payer_path(&payer.payer_id, ""));
+        let may_prepay = payer.is_covering && company.request.can(Permission::PayerPrepay);
+        let prepayment = may_prepay.then(|| (company.t("预存", "Prepay"), here));
+        let ids = [("id", company.id()), ("payer", payer.payer_id.as_str())];
+        let edit = company.request.operation_link("change_payer_account", &company.path(""), &ids);
+        let links = prepayment.into_iter().chain(edit.filter(|_| payer.status != PayerStatus::Closed));
+        page.links(links.map(|(label, link)| Cell::text(label).link(link)).collect());
     });
 }
 

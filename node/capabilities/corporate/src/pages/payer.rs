@@ -90,9 +90,11 @@ pub(super) fn add_warnings(
                      bank account can pay it."
             ),
         ));
-        if row.status == CollectionStatus::Overdue && company.request.can(Permission::CollectionRetry) {
-            let form = Form::post(company.path(&payer_path(&payer.payer_id, "/collection")));
-            page.form(form.hidden("cycle", [cycle]).button(lang.t("重新托收", "Collect again")));
+        let ids = [("id", company.id()), ("payer", payer.payer_id.as_str()), ("cycle", cycle.as_str())];
+        let retry =
+            company.request.row_action("retry_collection", &company.path(&payer_path(&payer.payer_id, "")), &ids);
+        if let Some(form) = retry.filter(|_| row.status == CollectionStatus::Overdue) {
+            page.form(form.button(lang.t("重新托收", "Collect again")));
         }
     }
 }
@@ -123,7 +125,7 @@ pub(super) fn facts(company: &Company<'_>, payer: &PayerResponse) -> Vec<(&'stat
     vec![
         (lang.t("状态", "Status"), payer.status.badge(lang)),
         (lang.t("成员及产品", "Members and products"), Cell::count(payer.members).link(members)),
-        (lang.t("月限额", "Monthly limit"), limit),
+        (lang.t("每月代付限额", "Monthly limit"), limit),
         (lang.t("可用信用额度", "Available credit"), credit),
         (lang.t("预存款", "Prepaid money"), Cell::yuan(payer.prepaid)),
         (lang.t("预存优惠", "Bonuses"), Cell::yuan(payer.bonus).caption(expiries.join(lang.t("；", "; ")))),
@@ -150,7 +152,10 @@ async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResu
     );
     if payer.status != PayerStatus::Closed {
         let ids = [("id", company.id()), ("payer", payer.payer_id.as_str())];
-        page.operation_buttons(&["change_payer_account", "close_payer_account"], &ids);
+        page.operation_buttons(&["change_payer_account"], &ids);
+        if let Some((label, link)) = request.operation_link("close_payer_account", &page.layout.here, &ids) {
+            page.quiet_button(label, link);
+        }
     }
     add_customer_warning(company, &mut page);
     add_warnings(company, &mut page, payer, &collections);
@@ -265,23 +270,11 @@ pub(super) async fn confirm(request: PageRequest) -> PageResult {
 
 pub(super) async fn prepay(request: PageRequest) -> PageResult {
     let company = Company::open(&request, Permission::PayerPrepay).await?;
-    let call = payers::prepay(company.id(), &company.payer()?.payer_id, request.form.get("amount"));
-    finish(&company, company.submit(call.cast()).await, "prepayment_started").await
-}
-
-/// Repeats an overdue collection.
-pub(super) async fn collect(request: PageRequest) -> PageResult {
-    let company = Company::open(&request, Permission::CollectionRetry).await?;
-    let call = payers::retry_collection(company.id(), &company.payer()?.payer_id, request.form.get("cycle"));
-    finish(&company, company.submit(call).await, "collection_started").await
-}
-
-/// Returns to the payer account with the notice `done`, or shows it with the error.
-async fn finish(company: &Company<'_>, result: Result<(), ApiProblem>, done: &str) -> PageResult {
-    let path = company.path(&payer_path(&company.payer()?.payer_id, ""));
-    let problem = match company.after(result, &path, done) {
-        Ok(redirect) => return Ok(redirect),
-        Err(problem) => problem,
-    };
-    render(company, Some(&problem)).await
+    let payer = &company.payer()?.payer_id;
+    let call = payers::prepay(company.id(), payer, request.form.get("amount"));
+    let path = company.path(&payer_path(payer, ""));
+    match company.after(company.submit(call.cast()).await, &path, "prepayment_started") {
+        Ok(redirect) => Ok(redirect),
+        Err(problem) => render(&company, Some(&problem)).await,
+    }
 }

@@ -13,7 +13,8 @@ use mpss_pages::layout::china_time;
 use mpss_pages::page::Page;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{SP_SUPPORT, WORK_ORDERS};
-use mpss_pages::task::input::merchant;
+use mpss_pages::task::Options;
+use mpss_pages::task::input::{Input, choice, merchant, phone};
 use mpss_pages::work_orders::{self, entered};
 use mpss_values as values;
 use mpss_values::{AgentStatus, MerchantTopic, SecondLineResult, WorkOrderStatus};
@@ -255,37 +256,50 @@ async fn open(request: PageRequest) -> PageResult {
     })
 }
 
+/// Returns the choice of a new work order's kind, with the fields of its customer. Loss reports, password resets and
+/// disputes are not offered: they open their own work orders, and one opened here would freeze or refund nothing.
+fn kind_of_staff() -> Input {
+    let of_numbers =
+        || WorkOrderKind::OF_SUBSCRIBERS.into_iter().chain([WorkOrderKind::RiskCase]).map(|kind| kind.name());
+    let of_merchants = WorkOrderKind::Merchant.name();
+    let kinds = Options::of::<values::WorkOrderKind>()
+        .only(move |_, kind| kind == of_merchants || of_numbers().any(|offered| offered == kind));
+    let number =
+        phone("msisdn", "手机号码", "Phone number").optional().hint("内部工单不填。", "None for an internal one.");
+    let topic = choice("topic", "事项", "Topic", Options::of::<MerchantTopic>());
+    choice("kind", "类型", "Kind", kinds).when(of_numbers(), [number]).when([of_merchants], [merchant("sp"), topic])
+}
+
 fn render_form(request: &PageRequest, list: &str, problem: Option<&ApiProblem>) -> Response {
     if !request.can(Permission::WorkOrderOpen) {
         return request.not_found();
     }
     let lang = request.lang;
     let path = format!("{list}/new");
-    let is_staff = request.own_sp().is_none();
-    let input = |name: &'static str, label| Field::text(name, label).value(entered(request, name));
     let mut page = PageBuilder::new(request, lang.t("新建工单", "New work order"), &path);
-    let (kinds, topic) = if is_staff {
+    let mut form = Form::post(&path);
+    if request.own_sp().is_none() {
         page.hint(lang.t(
             "客户可以看到工单内容，风险事件除外。新建工单不会改动账户：挂失、重置密码请在用户页面办理，争议请在订单页面发起。",
             "The customer sees the text, except that of a risk case. A work order changes no account: report a loss or \
              reset a password on the subscriber's page, and open a dispute on the order's.",
         ));
-        (values::WorkOrderKind::options(lang), lang.t("事项（仅商户业务）", "Topic (of a merchant request)"))
+        // Most work orders are questions, and the number's field appears only with a kind.
+        let given = ["kind", "msisdn", "sp", "topic"].map(|name| match (name, entered(request, name)) {
+            ("kind", "") => (name.to_owned(), WorkOrderKind::Question.name().to_owned()),
+            (_, text) => (name.to_owned(), text.to_owned()),
+        });
+        form = form.field(kind_of_staff().field(request, &given.into_iter().collect()));
     } else {
         let kinds =
             WorkOrderKind::OF_MERCHANTS.map(|kind| (kind.name(), values::WorkOrderKind::from(kind).label(lang)));
-        (kinds.to_vec(), lang.t("事项", "Topic"))
-    };
-    let mut form = Form::post(&path)
-        .field(Field::select("kind", lang.t("类型", "Kind"), kinds).value(entered(request, "kind")))
-        .field(Field::select("topic", topic, MerchantTopic::options(lang)).value(entered(request, "topic")))
-        .field(input("order", lang.t("订单号（选填）", "Order ID (optional)")));
-    if is_staff {
-        form = form.field(input("msisdn", lang.t("手机号码（内部工单不填）", "Phone number (none if internal)")));
-        let given = if request.form.non_empty("kind").is_some() { &request.form } else { &request.query };
-        let seller = merchant("sp").optional().hint("类型为商户业务时必选。", "A merchant request needs one.");
-        form = form.field(seller.field(request, given));
+        let topic = Field::select("topic", lang.t("事项", "Topic"), MerchantTopic::options(lang));
+        form = form
+            .field(Field::select("kind", lang.t("类型", "Kind"), kinds).value(entered(request, "kind")))
+            .field(topic.value(entered(request, "topic")));
     }
+    let order = Field::text("order", lang.t("订单号（选填）", "Order ID (optional)"));
+    let form = form.field(order.value(entered(request, "order")));
     let text = Field::text_area("text", lang.t("问题描述", "Description")).value(request.form.get("text"));
     page.form(form.field(text.required()).vertical().button(lang.t("提交", "Submit")));
     page.render(problem)

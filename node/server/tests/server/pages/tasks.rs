@@ -6,6 +6,7 @@ use data_encoding::BASE64URL_NOPAD;
 use mpss_client::approvals::ApprovalChange;
 use mpss_core::staff::built_in;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::fees::channel::ChannelFees;
 use mpss_domain::accounting::terms::{Agreement, Period, SettleTerms};
 use mpss_domain::staff::Actor;
 use mpss_domain::{BusinessDay, CommandEnvelope};
@@ -90,7 +91,8 @@ async fn agree_for_all_merchants(site: &Site) {
 
 /// Returns the values in force that `form` shows; null if there are none.
 fn in_force(form: &HtmlForm) -> Value {
-    serde_json::from_slice(&BASE64URL_NOPAD.decode(form.value("opened").as_bytes()).unwrap()).unwrap()
+    let (values, _mac) = form.value("opened").split_once('.').unwrap();
+    serde_json::from_slice(&BASE64URL_NOPAD.decode(values.as_bytes()).unwrap()).unwrap()
 }
 
 /// Returns other values that `control` may accept.
@@ -108,6 +110,7 @@ fn other_values(control: &Control) -> Vec<String> {
         "datetime-local" => vec!["2087-05-06T07:45".to_owned()],
         "textarea" => vec![format!("{value}\n2087-05-06"), format!("{value}\n10.44.9.7")],
         "tel" => vec![local(77).to_string()],
+        "textarea" if value.is_empty() => vec!["1".to_owned(), "2087-05-06".to_owned()],
         _ => vec![format!("{value}1")],
     };
     all.into_iter().filter(|other| other != value).collect()
@@ -160,7 +163,13 @@ impl Editor<'_> {
         }
         assert_eq!(site.pending_requests(), [""; 0], "{link}");
         let changes = ApprovalChange::between([&case.before, &case.after]).into_iter().map(|change| change.field);
-        Some(changes.filter(|field| !["version", "valid_from", "days"].contains(&field.as_str())).collect())
+        // A member's old and new terms are two fields, which begin with the id of the payer account.
+        let is_payer = |word: &str| word.parse::<mpss_domain::PayerId>().is_ok();
+        let changes = changes.map(|field| if field.split(' ').any(is_payer) { "terms".to_owned() } else { field });
+        let mut fields: Vec<_> =
+            changes.filter(|field| !["version", "valid_from", "days"].contains(&field.as_str())).collect();
+        fields.dedup();
+        Some(fields)
     }
 
     /// Changes each control of the form at `link` in turn, and checks that nothing else changes. Returns the number of
@@ -184,7 +193,8 @@ impl Editor<'_> {
                 }
                 // A choice also sets or clears the values that depend on it.
                 let count_max = if control.kind == "select" && has_branches(&form, &name) { usize::MAX } else { 1 };
-                let is_shown = form.fields().contains(&(&name, value)) || ["decimal", "textarea"].contains(&control.kind.as_str());
+                let is_shown =
+                    form.fields().contains(&(&name, value)) || ["decimal", "textarea"].contains(&control.kind.as_str());
                 if !is_shown
                     || !(1..=count_max).contains(&shown.len())
                     || recorded.as_ref().is_some_and(|all| all.len() > count_max)
@@ -261,19 +271,33 @@ async fn every_edit_changes_only_what_the_user_has_changed() {
     let sp = site.sp("first").await;
     built_in::add_sp_user(&site.node.context, sp).await.unwrap();
     agree_for_all_merchants(&site).await;
+    let bank = Agreement::default_for(Counterparty::Bank, BusinessDay(18_262));
+    let bank = Agreement { channel_fees: Some(ChannelFees::of_ppm(6_000)), ..bank };
+    site.node.propose(Command::SetAgreement(bank.into())).await;
     site.node.open(local(2), Money::yuan(1)).await;
     let product = site.upload(sp, "tea", "zhu").await;
+    let lottery = site.upload(sp, "lotto", "zhu").await;
+    let closes_at = site.node.context.replica.read(State::now).plus_ms(30 * 86_400_000);
+    let draw = mpss_domain::fulfilment::lottery::Draw { id: "27001".parse().unwrap(), closes_at };
+    site.node.propose(Command::SetDraw(command::SetDraw { product: lottery, draw })).await;
+    let grade = command::SetSpGrade { sp, grade: mpss_domain::sps::admission::RiskGrade::B, reason: "new".to_owned() };
+    site.node.propose(Command::SetSpGrade(Box::new(grade))).await;
     let mut operator = Box::pin(site.staff_user("wei")).await;
     operator.edit("/tasks/add_channel", &[("id", "hall"), ("daily_limit", "12.34")]).await;
     Box::pin(site.staff_user("an")).await.approve(&site.pending_requests()[0]).await;
     let records = [
-        format!("id={sp}&counterparty=sp:{sp}&msisdn={}&account=fees", local(2)),
+        format!("id={sp}&counterparty=sp:{sp}&msisdn={}&account=fee_income", local(2)),
         format!("id={product}&counterparty=bank"),
         "id=mei".to_owned(),
+        format!("id={lottery}"),
         "id=hall".to_owned(),
         company,
     ];
-    Box::pin(check_edits(&site, &records, |task| !task.operation_id().ends_with("_policy_file"))).await;
+    Box::pin(check_edits(&site, &records, |task| {
+        // The service agreement also needs a summary, and has a test of its own.
+        !["apply_policy_file", "publish_policy_file", "publish_service_agreement"].contains(&task.operation_id())
+    }))
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -282,8 +306,14 @@ async fn every_policy_edit_changes_only_what_the_user_has_changed() {
     Box::pin(check_edits(&site, &[String::new()], |task| task.operation_id() == "apply_policy_file")).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn every_publication_of_a_policy_changes_only_what_the_user_has_changed() {
+    let site = Site::open_with(|settings| settings.node.province = "00".to_owned()).await;
+    Box::pin(check_edits(&site, &[String::new()], |task| task.operation_id() == "publish_policy_file")).await;
+}
+
 /// Returns the label, the current value and the proposed value of each change on a page.
-fn change_rows(html: &str) -> Vec<Vec<String>> {
+pub(super) fn change_rows(html: &str) -> Vec<Vec<String>> {
     let rows = between(html, "<tr>", "</tr>").into_iter().filter(|row| row.contains("scope=\"row\""));
     rows.map(|row| [between(&row, "scope=\"row\">", "<"), between(&row, "<div>", "<")].concat()).collect()
 }
@@ -374,7 +404,11 @@ async fn merchant_cannot_open_the_values_of_another() {
         for id in [other.to_string(), product.to_string()] {
             refill_rate_limits().await;
             let page = merchant.get(&format!("/tasks/{}?id={id}&sp_id={other}", task.id())).await.text;
-            assert!(![">second<", "//second", "secret tea"].iter().any(|part| page.contains(part)), "{}: {page}", task.id());
+            assert!(
+                ![">second<", "//second", "secret tea"].iter().any(|part| page.contains(part)),
+                "{}: {page}",
+                task.id()
+            );
         }
     }
 }

@@ -39,7 +39,7 @@ const SOURCES: &[(&str, &str, &str)] = sources! {
     "replace-a-node" "change-a-policy" "change-fees" "day-end-close"
     "settle-and-pay-out" "admit-a-merchant" "review-products" "manage-users"
     "decide-a-risk-case" "use-the-blocklist" "report-to-the-regulator" "search-the-audit-log"
-    "refund-an-order" "sell-in-a-shop" "handle-an-alarm" "approve-a-request"
+    "refund-an-order" "sell-in-a-shop" "handle-an-alarm" "serve-a-company" "approve-a-request"
     "what-is-mobile-payment" "roaming" "product-availability" "order-statuses"
     "open-account" "account-kinds" "real-name" "limits" "frozen-account" "close-account"
     "bank-card" "phone-bill" "corporate-pay"

@@ -68,10 +68,34 @@ pub fn describe(request: &PageRequest, approval: &ApprovalResponse) -> Option<De
         }
         None => Cell::text(approval.about.join(" · ")),
     };
-    let headings = lang.t(["字段", "变更前", "变更后"], ["Field", "Current", "Proposed"]);
-    let rows = approval.changes.iter().map(|change| cells(lang, Some(&state), &approval.permission, change));
+    let headings = lang.t(["项目", "变更前", "变更后"], ["Item", "Current", "Proposed"]);
+    let rows = one_member(lang, &state, &approval.changes).unwrap_or_else(|| {
+        approval.changes.iter().map(|change| cells(lang, Some(&state), &approval.permission, change)).collect()
+    });
     let table = Table::new(headings).side_by_side().with_rows(rows);
     Some(Description { subject, tables: vec![(lang.t("申请内容", "Request"), table)], ..Description::default() })
+}
+
+/// Returns the rows of a request about one member, with its old and its new terms side by side; `None` for any other.
+/// The request itself lists numbers under their terms, which suits a file.
+fn one_member(lang: Lang, state: &State, changes: &[ApprovalChange]) -> Option<Vec<[Cell; 3]>> {
+    let (of_terms, others): (Vec<_>, Vec<_>) =
+        changes.iter().partition(|change| terms(lang, None, &change.field).is_some());
+    let (old, new) = match of_terms[..] {
+        [new] if new.before.is_empty() => (None, new),
+        [old, new] | [new, old] if old.after.is_empty() && new.before.is_empty() && old.before == new.after => {
+            (Some(old), new)
+        }
+        _ => return None,
+    };
+    if new.after.contains(", ") {
+        return None;
+    }
+    let words = |change: &ApprovalChange| terms(lang, Some(state), &change.field).unwrap_or_default();
+    let label = Cell::text(lang.t("代付规则", "Rule")).caption(&new.after);
+    let rule = [label, old.map(words).unwrap_or_default(), words(new)];
+    let action = Permission::MemberSet.rule().name;
+    Some([rule].into_iter().chain(others.into_iter().map(|change| cells(lang, Some(state), action, change))).collect())
 }
 
 /// Returns the name of the payer account with the id `word`, or else `word`.

@@ -1,21 +1,15 @@
-//! Billing's monthly files: their list, the upload, and the progress of one file.
+//! Billing's monthly files: their list, and the progress of one file.
 
-use axum::response::Response;
-use mpss_api::ApiProblem;
-use mpss_client::Request;
-use mpss_client::corporate::phone_bills::{self, PhoneBillFilePage, PhoneBillFileResponse};
+use mpss_client::corporate::phone_bills::{self, PhoneBillFileResponse};
 use mpss_domain::staff::Permission;
-use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
 use mpss_pages::lang::Lang;
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::BILL_FILES;
-use mpss_pages::upload::Upload;
 use mpss_values::PhoneBillFileStatus;
 
 use super::bill_results::result_name;
-use super::{present, purpose_field, request_approval};
-
-pub(super) const UPLOAD: &str = "/corporate/bill-files/upload";
+use super::present;
 
 /// Returns the number of the file in the path, for a user who may read it.
 pub(super) fn require_number(request: &PageRequest) -> Result<u32, ErrorPage> {
@@ -36,48 +30,17 @@ fn status(lang: Lang, file: &PhoneBillFileResponse) -> Cell {
     }
 }
 
-async fn read_files(request: &PageRequest) -> Result<PhoneBillFilePage, ErrorPage> {
-    let call = phone_bills::files(&present(&request.query, &["cursor"]));
-    request.or_error_page(request.api().call(call).await)
-}
-
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::PhoneBillRead)?;
-    let files = read_files(&request).await?;
-    Ok(render_list(&request, &files, None))
-}
-
-pub(super) async fn upload(mut request: PageRequest) -> PageResult {
-    let file = request.upload.take().map(Upload::into_body);
-    request.require_staff(Permission::PhoneBillImport)?;
-    let call = Request::at("POST", &["phone-bill-files"]).header("content-type", "text/csv");
-    match request_approval(&request, call, file, (BILL_FILES, "number")).await {
-        Ok(next) => Ok(request.redirect(&next)),
-        Err(problem) => {
-            let files = read_files(&request).await?;
-            Ok(render_list(&request, &files, Some(&problem)))
-        }
-    }
-}
-
-fn render_list(request: &PageRequest, found: &PhoneBillFilePage, problem: Option<&ApiProblem>) -> Response {
-    let (lang, mut page) = (request.lang, PageBuilder::named(request, BILL_FILES));
-    // Only the English message says where the file is wrong.
-    if let Some(problem) = problem.filter(|_| lang == Lang::Chinese) {
-        page.hint(&problem.detail);
-    }
-    if request.can(Permission::PhoneBillImport) {
-        page.hint(lang.t(
-            "上传计费系统的月度文件：UTF-8 编码的 CSV，各列为 msisdn,period,item,fen,expiring_credit_fen。\
-             另一名财务人员复核通过后，文件才会列入下表并开始处理。已处理的账单只补记或退回差额。",
-            "Upload billing's monthly file: CSV in UTF-8 with the columns msisdn,period,item,fen,expiring_credit_fen. \
-             It is listed and processed once another finance user approves it. A bill that was decided before \
-             posts only its difference.",
-        ));
-        let form =
-            Form::post(UPLOAD).field(purpose_field(lang, &request.form)).field(Field::file(lang.t("文件", "File")));
-        page.form(form.button(lang.t("上传", "Upload")));
-    }
+    let lang = request.lang;
+    let call = phone_bills::files(&present(&request.query, &["cursor"]));
+    let found = request.or_error_page(request.api().call(call).await)?;
+    let mut page = PageBuilder::named(&request, BILL_FILES);
+    page.operation_buttons(&["upload_phone_bill_file"], &[]);
+    page.hint(lang.t(
+        "请在每月 4 日前导入上月账单，以便 5 日托收。文件经复核通过后才会列入下表。",
+        "Import last month's bills by the 4th, for the collection on the 5th. A file is listed once it is approved.",
+    ));
     let headings = lang.t(
         ["文件", "导入时间", "账单数", "被拒绝的行", "费用合计", "代付金额", "状态"],
         ["File", "Imported", "Bills", "Rejected lines", "Total fees", "Covered", "Status"],
@@ -96,7 +59,7 @@ fn render_list(request: &PageRequest, found: &PhoneBillFilePage, problem: Option
     });
     page.table_or(Table::new(headings).with_rows(rows), lang.t("尚未导入账单文件。", "No bill files yet."));
     page.next_page(found.next_cursor.as_deref());
-    page.render(problem)
+    Ok(page.render(None))
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {

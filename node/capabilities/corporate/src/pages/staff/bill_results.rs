@@ -31,10 +31,19 @@ const REMEDIES: [(&str, &str); 7] = [
     ("invalid_time", "须为月份，如 2026-11 或 202611"),
     ("period_not_ended", "该月尚未结束，请在月末之后上传"),
     ("period_too_old", "只受理最近三个月的账单"),
-    ("invalid_choice", "须为 monthly、voice、messages、data、roaming 或 value_added"),
+    ("invalid_choice", "代码有误，请对照“导入话费账单”页面列出的费项代码"),
     ("duplicate_item", "同一张账单的每个费项只能有一行"),
     ("invalid_amount", "须为 0 至 100000000 的整数，单位为分"),
     ("conflicting_fields", "须留空、填 0，或与该账单其他行的金额相同"),
+];
+
+/// The columns of a file, each with its Chinese name.
+const COLUMNS: [(&str, &str); 5] = [
+    ("msisdn", "号码"),
+    ("period", "月份"),
+    ("item", "费项"),
+    ("fen", "费用"),
+    ("expiring_credit_fen", "不可结转金额"),
 ];
 
 pub(super) fn result_name(lang: Lang, result: &str) -> &str {
@@ -48,17 +57,18 @@ fn explanation(lang: Lang, line: &PhoneBillLineResult) -> Cell {
     }
     let detail = line.detail.as_deref().unwrap_or_default();
     let text = match (line.code.as_deref(), line.limited_by) {
-        (Some(code), _) => {
-            lang.t(REMEDIES.iter().find(|(known, _)| *known == code).map_or(detail, |(_, zh)| *zh), detail)
-        }
+        (Some(code), _) => lang.t(
+            REMEDIES.iter().find(|(known, _)| *known == code).map_or("格式有误，请核对列数和引号", |(_, zh)| *zh),
+            detail,
+        ),
         _ if line.result == PhoneBillStatus::HeldBack => lang.t("请更正该号码被拒绝的行，再重新上传整张账单", detail),
         (_, Some(PhoneBillLimit::Paused)) => lang.t("代付已暂停", "Coverage is paused"),
         (_, Some(_)) => lang.t("每月代付限额或可用资金不足", "The monthly limit or the funds are exhausted"),
         (None, None) => "",
     };
-    Cell::text(
-        line.field.as_ref().map_or_else(|| text.to_owned(), |field| format!("{field}{}{text}", lang.t("：", ": "))),
-    )
+    let Some(field) = line.field.as_deref() else { return Cell::text(text) };
+    let column = COLUMNS.iter().find(|(known, _)| *known == field).map_or("整行", |(_, zh)| *zh);
+    Cell::text(lang.t(format!("{column}：{text}"), format!("{field}: {text}")))
 }
 
 fn row(lang: Lang, line: &PhoneBillLineResult) -> [Cell; 7] {

@@ -42,9 +42,9 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     page.tabs(tabs.into());
     page.hint(match status {
         "held" => lang.t(
-            "从备份恢复后，可能已在丢失时段扣款的托收会暂缓。请先恢复出款并导入该时段的银行对账文件，再逐笔放行。",
+            "从备份恢复后，可能已在丢失时段扣款的托收会暂缓。请先恢复出款并导入该时段的银行对账文件，再用命令行（mpss api）逐笔放行。",
             "After a restore, a collection that may have been debited in the lost period is held. Release the payouts \
-             and import the bank's files of that period first.",
+             and import the bank's files of that period, and then release each collection with mpss api.",
         ),
         _ => lang.t(
             "每月 5 日托收；失败的在第 1、3、7 天后重试，仍未成功即为欠费，代付随之暂停。客户转账还款的，请在“认款”中核销。",
@@ -65,13 +65,8 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
 fn cells(page: &PageBuilder<'_>, row: &CollectionResponse, back: &str) -> [Cell; 7] {
     let (request, lang) = (page.request, page.layout.lang);
     let ids = [("id", row.corporate_id.as_str()), ("payer", row.payer_id.as_str()), ("cycle", row.cycle.as_str())];
-    let action = match row.status {
-        CollectionStatus::Overdue => (request.row_action("retry_collection", back, &ids))
-            .map(|form| page.actions(&[form.quiet(lang.t("重新托收", "Collect again"))])),
-        CollectionStatus::Held => (request.operation_link("release_collection", back, &ids))
-            .map(|(_, link)| Cell::text(lang.t("放行", "Release")).link(link)),
-        _ => None,
-    };
+    let retry = request.row_action("retry_collection", back, &ids).filter(|_| row.status == CollectionStatus::Overdue);
+    let action = retry.map(|form| page.actions(&[form.quiet(lang.t("重新托收", "Collect again"))]));
     let time = |at: Option<Timestamp>| at.map(|at| china_time(at, 16));
     let when = match time(row.next_attempt_at).filter(|_| row.status == CollectionStatus::Refused) {
         Some(next) => Some(lang.t(format!("下次 {next}"), format!("Next {next}"))),

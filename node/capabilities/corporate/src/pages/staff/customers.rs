@@ -14,7 +14,7 @@ use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::CORPORATE;
 
 use super::super::labels;
-use super::{admission, customer_cell, present};
+use super::{customer_cell, present};
 
 /// Reads a page of the customers that have the credit code `text`, or whose name contains it.
 async fn find(
@@ -70,9 +70,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let found = request.or_error_page(find(&request, text, &filters).await)?;
 
     let mut page = PageBuilder::named(&request, CORPORATE);
-    if request.can(Permission::CorporateAdmit) {
-        page.button(admission::title(lang), admission::PATH);
-    }
+    page.operation_buttons(&["admit_corporate_customer"], &[]);
     let statuses = CustomerStatus::ALL.iter().map(|status| (status.name(), labels::name(lang, status.name())));
     let statuses = [("", lang.t("全部", "All"))].into_iter().chain(statuses);
     let wanted = lang.t("名称、编号或信用代码", "Name, ID or credit code");

@@ -2,14 +2,14 @@
 
 use mpss_client::corporate::customers::{CorporateCustomerResponse, CorporateMandateResponse};
 use mpss_client::corporate::payers::PayerResponse;
-use mpss_domain::staff::{Permission, Role};
+use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder, Table};
 use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::china_time;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{OPERATIONS, payer_link};
+use mpss_pages::routes::payer_link;
 use mpss_values::{CorporateStatus, PayerStatus, Yuan};
 
 use super::super::company::Company;
@@ -26,7 +26,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         page.operation_buttons(&["open_payer_account"], &id);
     }
     if is_open {
-        page.operation_buttons(&["replace_corporate_mandate", "replace_corporate_contact"], &id);
+        add_changes(&mut page, customer);
     }
     page.facts(vec![
         (lang.t("单位名称", "Registered name"), Cell::text(&customer.name).caption(&customer.corporate_id)),
@@ -36,9 +36,6 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         (lang.t("联系人手机号", "Contact's mobile number"), Cell::text(&customer.contact_msisdn)),
         (lang.t("开户时间", "Admitted"), Cell::time(customer.created_at)),
     ]);
-    if is_open {
-        add_status_forms(&mut page, customer);
-    }
     add_payers(&mut page, &company.payers);
     add_mandates(&mut page, customer);
     add_documents(&mut page, customer, is_open);
@@ -46,31 +43,23 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(None))
 }
 
-fn add_status_forms(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResponse) {
-    let request = page.request;
-    let lang = page.layout.lang;
-    let back = page.layout.here.clone();
-    let action = |operation: &str| request.row_action(operation, &back, &[("id", customer.corporate_id.as_str())]);
-    let switch = if customer.status == CorporateStatus::Suspended {
-        action("resume_corporate_customer").map(|form| form.quiet(lang.t("恢复", "Resume")))
-    } else {
-        let consequence = lang.t(
-            "立即停止代付，并短信通知全部成员。托收照常进行，恢复须经复核。",
-            "Coverage stops at once, and all members are told by SMS. Collections continue. Resuming needs approval.",
-        );
-        action("suspend_corporate_customer").map(|form| form.confirm(lang.t("暂停", "Suspend"), consequence))
-    };
-    let consequence = lang.t(
-        "须先注销全部付费账户。复核通过后，托收协议随即终止，且不能恢复。",
-        "All payer accounts must be closed first. On approval the mandate ends, and this cannot be undone.",
-    );
-    let close = action("close_corporate_customer")
-        .map(|form| form.confirm(lang.t("注销客户", "Close the customer"), consequence));
-    page.button_row(|page| {
-        for form in switch.into_iter().chain(close) {
-            page.form(form);
+/// Adds a button for each change of a customer that is active or suspended.
+fn add_changes(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResponse) {
+    let id = ("id", customer.corporate_id.as_str());
+    let mandate = &customer.mandate;
+    let bank = [id, ("bank", mandate.bank.as_str()), ("bank_name", mandate.bank_name.as_deref().unwrap_or_default())];
+    let is_suspended = customer.status == CorporateStatus::Suspended;
+    let tasks: [(&str, &[_]); 4] = [
+        ("replace_corporate_mandate", &bank),
+        ("replace_corporate_contact", &[id]),
+        (if is_suspended { "resume_corporate_customer" } else { "suspend_corporate_customer" }, &[id]),
+        ("close_corporate_customer", &[id]),
+    ];
+    for (task, values) in tasks {
+        if let Some((label, link)) = page.request.operation_link(task, &page.layout.here, values) {
+            page.quiet_button(label, link);
         }
-    });
+    }
 }
 
 fn add_payers(page: &mut PageBuilder<'_>, payers: &[PayerResponse]) {
@@ -79,19 +68,14 @@ fn add_payers(page: &mut PageBuilder<'_>, payers: &[PayerResponse]) {
         ["付费账户", "每月代付限额", "信用额度", "应付金额", "状态", "限额与名称", "操作"],
         ["Payer account", "Monthly limit", "Credit line", "Amount due", "Status", "Terms", "Actions"],
     ));
-    let consequence = lang.t(
-        "须先结清费用并移除全部成员。复核通过后，预存款退回银行账户，预存优惠作废。",
-        "Nothing may be due, and no members may remain. On approval, prepaid money is returned and bonuses end.",
-    );
     for payer in payers {
         let ids = [("id", payer.corporate_id.as_str()), ("payer", payer.payer_id.as_str())];
         let back = page.layout.here.as_str();
         let is_closed = payer.status == PayerStatus::Closed;
         let edit = request.operation_link("change_payer_account", back, &ids).filter(|_| !is_closed);
         // Closing again repeats a return of prepaid money that the bank has declined.
-        let close =
-            request.row_action("close_payer_account", back, &ids).filter(|_| !is_closed || payer.prepaid != Yuan::ZERO);
-        let close = close.map(|form| form.confirm(lang.t("注销", "Close"), consequence));
+        let close = request.operation_link("close_payer_account", back, &ids);
+        let close = close.filter(|_| !is_closed || payer.prepaid != Yuan::ZERO);
         table.row([
             Cell::text(&payer.name).link(payer_link(&payer.corporate_id, &payer.payer_id)).caption(&payer.payer_id),
             Cell::yuan(payer.monthly_limit),
@@ -99,7 +83,7 @@ fn add_payers(page: &mut PageBuilder<'_>, payers: &[PayerResponse]) {
             Cell::yuan(payer.amount_due),
             payer.status.badge(lang),
             edit.map(|(_, link)| Cell::text(lang.t("修改", "Edit")).link(link)).unwrap_or_default(),
-            page.actions(close.as_slice()),
+            close.map(|(_, link)| Cell::text(lang.t("注销", "Close")).link(link)).unwrap_or_default(),
         ]);
     }
     page.heading(lang.t("付费账户", "Payer accounts"));
@@ -151,7 +135,7 @@ fn add_documents(page: &mut PageBuilder<'_>, customer: &CorporateCustomerRespons
         let kind = document.kind.as_str();
         let number = document.number.as_str();
         let until = document.valid_until.as_str();
-        let values = [("id", customer.corporate_id.as_str()), ("document.kind", kind), ("document.number", number)];
+        let values = [("id", customer.corporate_id.as_str()), ("document.kind", kind)];
         let renewal =
             request.operation_link("renew_corporate_document", &page.layout.here, &values).filter(|_| is_open);
         let has_expired = until < today.as_str();
@@ -159,10 +143,13 @@ fn add_documents(page: &mut PageBuilder<'_>, customer: &CorporateCustomerRespons
             Cell::text(label(lang, kind)).caption(&document.file),
             Cell::text(number),
             Cell::nowrap(until).highlighted(has_expired).caption(if has_expired { label(lang, "expired") } else { "" }),
-            renewal.map(|(title, link)| Cell::text(title).link(link)).unwrap_or_default(),
+            renewal.map(|(_, link)| Cell::text(lang.t("更新", "Renew")).link(link)).unwrap_or_default(),
         ]);
     }
     page.section(lang.t("证照", "Documents"), table);
+    let id = [("id", customer.corporate_id.as_str())];
+    let addition = request.operation_link("renew_corporate_document", &page.layout.here, &id).filter(|_| is_open);
+    page.links(Vec::from_iter(addition.map(|(_, link)| Cell::text(lang.t("添加证照", "Add a document")).link(link))));
 }
 
 fn add_administrators(page: &mut PageBuilder<'_>, id: &str, is_open: bool) {
@@ -187,15 +174,11 @@ fn add_administrators(page: &mut PageBuilder<'_>, id: &str, is_open: bool) {
     if !is_open {
         return;
     }
-    let role = Role::Corporate.name();
-    match request.operation_link("add_user", &page.layout.here, &[("roles", role), ("corporate_id", id)]) {
-        Some((_, link)) => page.links(vec![Cell::text(lang.t("邀请管理员", "Invite an administrator")).link(link)]),
-        None => {
-            page.hint(lang.t(
-                "管理员由安全管理员邀请。请将以下地址（前面加上本站地址）转交安全管理员：",
-                "A security officer invites administrators. Give them this path, after this site's address:",
-            ));
-            page.codes(vec![format!("{OPERATIONS}/add_user?roles={role}&corporate_id={id}")]);
-        }
+    if let Some((_, link)) = request.operation_link("add_company_user", &page.layout.here, &[("corporate_id", id)]) {
+        return page.links(vec![Cell::text(lang.t("邀请管理员", "Invite an administrator")).link(link)]);
     }
+    page.hint(lang.t(
+        "如需增加管理员，请安全管理员在“人员”页点击“新增集团管理员”，并选择本单位。",
+        "For another administrator, ask a security officer to choose “Add a company's administrator” under Users.",
+    ));
 }

@@ -272,14 +272,30 @@ async fn checker_of_a_long_agreement_sees_the_added_and_removed_paragraphs() {
     let site = open_site().await;
     let (mut officer, mut checker) = (site.staff_user("gui").await, site.staff_user("yan").await);
     // Once it is encoded, this text exceeds the limit of a subscriber's form.
-    let (new, text) = ("/compliance/agreements/new", format!("{}\r\n", "条".repeat(500)).repeat(10));
+    let text = format!("{}\r\n", "条".repeat(500)).repeat(10);
+    let new = "/tasks/publish_service_agreement";
+    officer.assert_contains("/compliance/agreements", &[new]).await;
+    let stale = officer.open_form(new).await;
     let fields = [("text_zh", text.as_str()), ("text_en", "One."), ("changes_zh", "改写"), ("changes_en", "Rewritten")];
-    assert_has(&officer.submit_offered(new, new, &fields).await, &["Awaits a checker"]);
+    assert_has(&officer.send_form(&stale, &fields[2..]).await.text, &["already in force"]);
+    officer.edit(new, &fields).await;
     checker.approve_only_request(&["<mark>One.</mark>", ">Removed<", "Rewritten"]).await;
     officer.assert_contains("/compliance/agreements", &["version 2", ">Announced</span>", ">Active<"]).await;
     officer.assert_contains("/compliance/agreements/2", &[">One.</p>"]).await;
     officer.assert_contains(new, &["Version 2 is announced", ">One.</textarea>"]).await;
     site.staff_user("shen").await.get(new).await.assert_error(404, "not_found");
+    officer
+        .send_form(&stale, &[fields[2], fields[3], ("text_en", "Two.")])
+        .await
+        .assert_error(409, "changed_meanwhile");
+
+    // Of two pending versions, the second would withdraw the first.
+    for text in ["Three.", "Four."] {
+        refill_rate_limits().await;
+        officer.edit(new, &[fields[2], fields[3], ("text_en", text)]).await;
+    }
+    checker.approve(&site.pending_requests()[0]).await;
+    checker.approve(&site.pending_requests()[0]).await.assert_error(422, "approval_outdated");
 }
 
 #[tokio::test(start_paused = true)]

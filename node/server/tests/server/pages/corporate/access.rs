@@ -20,22 +20,23 @@ async fn administrator_gets_no_page_of_staff_or_merchants() {
         }
     }
     shown.sort_unstable();
-    let own = [
-        "",
-        "/member-file",
-        "/member-file/template",
-        "/members",
-        "/members/ended",
-        "/members/new",
-        "/products",
-        "/statements",
-    ];
+    let own = ["", "/member-file", "/member-file/template", "/members", "/members/ended", "/products", "/statements"];
     let own = own.map(|rest| format!("/corporate/{{id}}{rest}"));
-    assert_eq!(shown, own.iter().map(String::as_str).chain(["/help", "/operations"]).collect::<Vec<_>>());
+    assert_eq!(shown, own.iter().map(String::as_str).chain(["/help"]).collect::<Vec<_>>());
 
-    let page = browser.get("/operations").await.text;
-    assert!(page.contains("/operations/prepay_payer_account"), "{page}");
-    for link in ["/overview", "/search", "/operator/approvals", "/operations/list_corporate_collections"] {
+    let page = browser.get("/corporate/my").await.text;
+    for link in ["/overview", "/search", "/operator/approvals", "/corporate/collections"] {
         assert!(!page.contains(&format!("\"{link}")), "{link}");
     }
+    let mut tasks = Vec::new();
+    for task in SITE_MAP.tasks.all() {
+        refill_rate_limits().await;
+        if browser.get(&format!("/tasks/{}", task.id())).await.status != StatusCode::NOT_FOUND {
+            tasks.push(task.id());
+        }
+    }
+    tasks.sort_unstable();
+    let own = "add_member cover_corporate_product create_token remove_member retry_collection set_member \
+               uncover_corporate_product";
+    assert_eq!(tasks.join(" "), own);
 }

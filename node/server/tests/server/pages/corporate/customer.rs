@@ -16,6 +16,7 @@ use mpss_gateways::ismp::IsmpRail;
 use mpss_partners::bank::{BankSimulator, CardState};
 use mpss_partners::ismp::IsmpSimulator;
 
+use super::super::forms::HtmlForm;
 use super::*;
 
 const ACCOUNT: &str = "440100012345";
@@ -24,6 +25,7 @@ pub(super) const OURS: [&str; 3] = ["Pearl <i>River", "91440101MA5900001Y", ACCO
 const THEIRS: [&str; 3] = ["Baiyun Pharma", "91440101MA59000022", "440100067890"];
 const MEMBERS: &str = "/corporate/my/members";
 const NEW_MEMBER: &str = "/corporate/my/members/new";
+const PRODUCT: &str = "02012345678";
 const FILE: &str = "/corporate/my/member-file";
 const UPLOAD: &str = "/corporate/my/member-file/upload";
 
@@ -75,6 +77,20 @@ async fn admit_with_payer(site: &Site, company: [&str; 3]) -> (CorporateId, Paye
     (customer, payer)
 }
 
+/// Returns a province with a company that covers a member, its actors, and a query with the ids of these records.
+pub(in crate::pages) async fn site_with_member() -> (Site, Tree, String) {
+    let fixture = Box::pin(Fixture::open()).await;
+    Box::pin(fixture.cover_bill(local(1))).await;
+    Box::pin(fixture.register_product(SettlementMethod::Cash)).await;
+    let Fixture { site, customer, payer, _actors: actors, .. } = fixture;
+    let member = local(1);
+    (
+        site,
+        actors,
+        format!("id={customer}&payer={payer}&msisdn={member}&product={PRODUCT}&document.kind=business_licence"),
+    )
+}
+
 /// A province with an active customer that has one payer account.
 struct Fixture {
     site: Site,
@@ -115,6 +131,18 @@ impl Fixture {
     async fn apply(&self, command: Command) {
         let reply = self.site.node.propose(command).await;
         assert!(!matches!(reply.outcome, Outcome::Refused(_)), "{reply:?}");
+    }
+
+    /// Returns the URL of a task about the customer, followed by `rest`.
+    fn task(&self, id: &str, rest: &str) -> String {
+        format!("/tasks/{id}?id={}{rest}", self.customer)
+    }
+
+    async fn register_product(&self, method: SettlementMethod) {
+        let change = command::CorporateProductChange::Register { name: "Line <u>".into(), method };
+        let register =
+            command::ChangeCorporateProduct { customer: self.customer, number: PRODUCT.parse().unwrap(), change };
+        self.apply(Command::ChangeCorporateProduct(Box::new(register))).await;
     }
 
     /// Returns the rule that a number is invited to.
@@ -171,41 +199,44 @@ impl Fixture {
 async fn administrator_adds_changes_and_removes_a_member() {
     let here = Box::pin(Fixture::open()).await;
     let mut browser = here.administrator().await;
-    let payer = here.payer.to_string();
     let number = local(1).to_string();
     assert_eq!(browser.get("/operator").await.location, "/corporate/my");
-    let (who, page) = ([("msisdn", "189 0000 0001"), ("payer_id", payer.as_str())], format!("{MEMBERS}/{number}"));
+    let page = format!("{MEMBERS}/{number}");
+    let addition = browser.get(NEW_MEMBER).await.location;
 
-    // An amount under the wrong rule must not cover the whole bill.
-    let refused = browser.submit(NEW_MEMBER, NEW_MEMBER, &[who, [("rule", "full"), ("amount", "50")]].concat()).await;
-    refused.assert_error(400, "conflicting_fields");
-    assert!(refused.text.contains("Clear the amount") && refused.text.contains("189 0000 0001"), "{}", refused.text);
-    let capped = [who, [("rule", "full"), ("cap_monthly", "50")]].concat();
-    browser.submit(NEW_MEMBER, NEW_MEMBER, &capped).await.assert_error(400, "conflicting_fields");
-    let saved = browser.submit(NEW_MEMBER, NEW_MEMBER, &[who, [("rule", "fixed"), ("amount", "50")]].concat()).await;
-    assert_eq!(saved.location, format!("{MEMBERS}?msisdn={number}&done=member_set"));
-    browser.assert_contains(&saved.location, &["rule was saved", &page, "Up to ¥50.00 a month"]).await;
-    browser.assert_contains(&page, &["Awaiting consent"]).await;
+    let entered = [("msisdn", "189 0000 0001"), ("rule", "fixed"), ("amount", "50")];
+    let refused = browser.edit(&addition, &entered[..2]).await;
+    refused.assert_error(400, "missing_field");
+    assert!(refused.text.contains("id=\"amount-wrong\"") && refused.text.contains("189 0000 0001"), "{}", refused.text);
+    let saved = browser.edit(&addition, &entered).await;
+    assert_eq!(saved.location, format!("{page}?done=add_member"));
+    browser.assert_contains(&saved.location, &["invited by SMS", "Awaiting consent", "Up to ¥50.00 a month"]).await;
     let code = here.site.node.context.replica.read(|state| state.coverage_invitation(here.customer, local(1))?.code);
     let consent = command::AcceptCoverage { msisdn: local(1), code: code.unwrap(), is_in_family_plan: false };
     here.apply(Command::AcceptCoverage(consent)).await;
 
+    browser.edit(&addition, &[entered[0], ("rule", "full")]).await.assert_error(400, "duplicate_field");
+
     // The amount of the old rule is still in the form.
-    let shown = browser.get(&page).await;
-    let (amount, old_rule) = (shown.field("amount"), shown.field("old_rule"));
-    let kept = [("payer_id", payer.as_str()), ("amount", amount.as_str()), ("old_rule", old_rule.as_str())];
-    let changed = [("rule", "by_item"), ("items", "monthly"), ("items", "data"), ("cap_data", "15")];
-    let saved = browser.submit(&page, &page, &[&kept[..], &changed[..]].concat()).await;
-    assert_eq!(amount, "50.00");
-    browser.assert_contains(&saved.location, &["Monthly fee, Data (up to ¥15.00)"]).await;
-    browser.assert_contains(&page, &["value=\"data\" checked", "name=\"cap_data\" value=\"15.00\""]).await;
+    let edit = here.task("set_member", &format!("&msisdn={number}&back={page}"));
+    let stale = browser.open_form(&edit).await;
+    assert_eq!(stale.value("amount"), "50.00");
+    let first = [("rule", "by_item"), ("items.0.item", "monthly"), ("add_row", "items")];
+    let longer = HtmlForm::of(&browser.send_form(&stale, &first).await.text);
+    browser.send_form(&longer, &[("items.1.item", "monthly")]).await.assert_error(400, "duplicate_field");
+    let saved = browser.send_form(&longer, &[("items.1.item", "data"), ("items.1.cap", "15")]).await;
+    browser.assert_contains(&saved.location, &["rule was saved", "Monthly fee, Data (up to ¥15.00)"]).await;
+    assert_eq!(browser.open_form(&edit).await.value("items.1.cap"), "15.00");
+    browser.send_form(&stale, &[("amount", "60")]).await.assert_error(409, "changed_meanwhile");
     browser.assert_contains(&format!("{MEMBERS}?msisdn={}", local(2)), &["No matching members."]).await;
     browser.get(&format!("{MEMBERS}?msisdn=12")).await.assert_error(400, "invalid_msisdn");
 
-    let removed = browser.submit(&page, &format!("{page}/removal"), &[]).await;
+    let removed = browser.edit(&page, &[]).await;
     browser.assert_contains(&removed.location, &["The member was removed.", "No members yet."]).await;
     browser.assert_contains("/corporate/my/members/ended", &[&number, "Removed by the administrator"]).await;
     browser.get(&page).await.assert_error(404, "not_found");
+    browser.send_form(&stale, &[("amount", "60")]).await.assert_error(400, "changed_meanwhile");
+    assert_eq!(here.rule_of(local(1)), None);
 }
 
 #[tokio::test(start_paused = true)]
@@ -223,7 +254,8 @@ async fn member_file_reports_rejected_lines_in_the_language_of_the_page() {
     let report = browser.upload(FILE, UPLOAD, &fields, &(template.replace("xxxx", "0000") + &wrong)).await.text;
     assert!(report.contains("已接受</span><b><a href=\"/corporate/my/members\"><span class=\"sum\">3<"), "{report}");
     let rows: Vec<_> = report.split("<tr>").filter(|row| row.contains("data-head=\"原因\"")).collect();
-    let expected = [[">5<", ">amount<", "大于零的金额"], [">6<", ">msisdn<", "重复"], [">7<", ">msisdn<", "归属省"]];
+    let expected =
+        [[">5<", ">每月金额<", "大于零的金额"], [">6<", ">手机号码<", "重复"], [">7<", ">手机号码<", "归属省"]];
     assert_eq!(rows.len(), expected.len(), "{report}");
     for (row, parts) in rows.iter().zip(expected) {
         assert!(parts.iter().all(|part| row.contains(part)), "{row}");
@@ -315,8 +347,7 @@ async fn overview_warns_of_an_overdue_account_and_of_a_suspension() {
     browser.assert_contains(MEMBERS, &[">Paused<"]).await;
 
     here.set_bank_balance(Money::yuan(100));
-    let named = browser.get("/corporate/my").await.field("cycle");
-    let again = browser.submit("/corporate/my", &here.payer_path("/collection"), &[("cycle", named.as_str())]).await;
+    let again = browser.edit("/corporate/my", &[]).await;
     assert_eq!(again.status, StatusCode::SEE_OTHER, "{}", again.text);
     node.until("the collection", |state| state.collection(payer, cycle)?.collected_at).await;
     let page = browser.assert_contains(&again.location, &[">Collected<"]).await;
@@ -330,20 +361,38 @@ async fn overview_warns_of_an_overdue_account_and_of_a_suspension() {
 #[tokio::test(start_paused = true)]
 async fn administrator_covers_a_product_and_ends_that_with_a_settlement_method() {
     let here = Box::pin(Fixture::open()).await;
-    let change = command::CorporateProductChange::Register { name: "Line <u>".into(), method: SettlementMethod::Cash };
-    let register =
-        command::ChangeCorporateProduct { customer: here.customer, number: "02012345678".parse().unwrap(), change };
-    here.apply(Command::ChangeCorporateProduct(Box::new(register))).await;
-    let (mut browser, payer) = (here.administrator().await, here.payer.to_string());
-    let (list, product) = ("/corporate/my/products", "/corporate/my/products/02012345678");
-    let page = browser.assert_contains(list, &["Line &#60;u&#62;", ">Cash<", product]).await;
+    Box::pin(here.register_product(SettlementMethod::Cash)).await;
+    let mut browser = here.administrator().await;
+    let list = "/corporate/my/products";
+    let page = browser.assert_contains(list, &["Line &#60;u&#62;", ">Cash<", "/tasks/cover_corporate_product?"]).await;
     assert!(!page.contains("Terminate"), "{page}");
 
-    let covered = browser.submit(list, product, &[("payer_id", payer.as_str())]).await;
+    let about = format!("&product={PRODUCT}&back={list}");
+    let payer = here.payer.to_string();
+    let covered = browser.edit(&here.task("cover_corporate_product", &about), &[("payer_id", &payer)]).await;
     browser.assert_contains(&covered.location, &[">Covered<", "End coverage"]).await;
-    browser.submit(list, product, &[]).await.assert_error(422, "settlement_method_missing");
-    let ended = browser.submit(list, product, &[("settlement_method", "bank_transfer")]).await;
+    let end = here.task("uncover_corporate_product", &about);
+    browser.edit(&end, &[]).await.assert_error(400, "missing_field");
+    browser.edit(&end, &[("settlement_method", "handset")]).await.assert_error(400, "invalid_choice");
+    let ended = browser.edit(&end, &[("settlement_method", "bank_transfer")]).await;
     browser.assert_contains(&ended.location, &[">Not covered<", ">Bank transfer<"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn renamed_product_keeps_its_paying_number_which_stays_masked() {
+    let here = Box::pin(Fixture::open()).await;
+    Box::pin(here.register_product(SettlementMethod::Handset(local(7)))).await;
+    let mut reviewer = here.site.staff_user("hua").await;
+    let again = [("product", PRODUCT), ("name", "Other"), ("settlement_method", "cash")];
+    reviewer.edit(&here.task("add_corporate_product", ""), &again).await.assert_error(400, "duplicate_field");
+
+    let form = reviewer.open_form(&here.task("set_corporate_product", &format!("&product={PRODUCT}"))).await;
+    assert_eq!(form.value("handset_msisdn"), local(7).masked());
+    reviewer.send_form(&form, &[("name", "Fibre")]).await;
+    here.site.staff_user("lin").await.approve(&here.site.pending_requests()[0]).await;
+    let read = |state: &State| state.corporate_product(here.customer, PRODUCT.parse().unwrap()).cloned();
+    let product = here.site.node.context.replica.read(read).unwrap();
+    assert_eq!((product.name.as_str(), product.method()), ("Fibre", SettlementMethod::Handset(local(7))));
 }
 
 #[tokio::test(start_paused = true)]
@@ -357,7 +406,6 @@ async fn pages_of_another_company_are_not_found() {
     for mpss_pages::page::Page { path: route, methods, .. } in (mpss_corporate::CORPORATE.pages)() {
         let Some(rest) = route.strip_prefix("/corporate/{id}") else { continue };
         let rest = rest.replace("{payer}", &their_payer).replace("{cycle}", &cycle).replace("{msisdn}", &number);
-        let rest = rest.replace("{product}", "02012345678");
         let own = route.contains("{payer}").then(|| format!("/corporate/my{rest}"));
         for path in own.into_iter().chain([format!("/corporate/{theirs}{rest}")]) {
             for method in &methods {
@@ -371,8 +419,13 @@ async fn pages_of_another_company_are_not_found() {
             }
         }
     }
-    let refused = browser.submit(NEW_MEMBER, NEW_MEMBER, &fields[..3]).await;
-    assert!(refused.text.contains("data-code=\"payer_account_not_found\""), "{}", refused.text);
+    for task in (mpss_corporate::CORPORATE.tasks)() {
+        refill_rate_limits().await;
+        let link = format!("/tasks/{}?id={theirs}&payer={their_payer}&msisdn={number}&product={PRODUCT}", task.id());
+        let page = browser.get(&link).await.text;
+        assert!(!page.contains(THEIRS[0]) && !page.contains("Sales &#60;b"), "{link}: {page}");
+    }
+    browser.edit(&here.task("add_member", ""), &fields[..3]).await.assert_error(400, "invalid_choice");
     assert_eq!(here.rule_of(local(1)), None);
     browser.assert_contains(&format!("/corporate/{}", here.customer), &[MEMBERS]).await;
     here.site.browser().get("/corporate/my").await.assert_error(401, "not_signed_in");
@@ -389,8 +442,10 @@ async fn changes_of_staff_await_a_checker_and_need_the_permission() {
     let file = format!("{base}/member-file");
     let mut reviewer = here.site.staff_user("hua").await;
     let fields = [("payer_id", payer.as_str()), ("msisdn", number.as_str()), ("rule", "full")];
-    let asked = reviewer.submit(&new, &new, &fields).await;
-    reviewer.assert_contains(&asked.location, &["when a second user approves it", "No members yet."]).await;
+    let addition = reviewer.get(&new).await.location;
+    let asked = reviewer.edit(&addition, &fields).await;
+    assert!(asked.location.starts_with("/operator/approvals?id="), "{}", asked.text);
+    reviewer.assert_contains(&members, &["No members yet."]).await;
     let request = here.site.node.context.replica.read(|state| state.approval_requests().next().unwrap().id);
     here.site.staff_user("lin").await.approve(&request.to_string()).await;
     let page = reviewer.assert_contains(&members, &["189****0001"]).await;
@@ -406,7 +461,7 @@ async fn changes_of_staff_await_a_checker_and_need_the_permission() {
     let mut auditor = here.site.staff_user("shen").await;
     for path in [&base, &members, &member, &format!("{base}/payer-accounts/{payer}")] {
         let page = auditor.assert_contains(path, &[]).await;
-        for action in ["Add member", "Remove member", ">Save<", ">Continue<"] {
+        for action in ["Add member", "Remove member", "Change the rule", ">Continue<"] {
             assert!(!page.contains(action), "{path} offers {action}");
         }
     }

@@ -4,4 +4,6 @@ mod access;
 mod customer;
 mod staff;
 
+pub(super) use customer::site_with_member;
+
 use super::*;
