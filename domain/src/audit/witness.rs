@@ -69,6 +69,7 @@ impl StaffCommand for ResetWitness {
         let tree = state.witnessed_tree(self.province);
         Case::new(Permission::ResetWitness, self.province)
             .before(json!({ "lines": tree.size(), "root": hex::encode(tree.root()) }))
+            .undoes(tree.root())
     }
 }
 

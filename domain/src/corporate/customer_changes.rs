@@ -70,6 +70,10 @@ impl StaffCommand for ChangeCorporate {
         // An employee who is or becomes the contact would receive the warnings about their own changes.
         let mut case = Case::new(permission, self.customer).customers(contacts);
         case.about.extend(row.map(|row| row.name.clone()));
+        // Two numbers can look the same when masked.
+        if matches!(self.change, CustomerChange::Contact(_)) {
+            case = case.undoes(row.map(|row| row.contact));
+        }
         case.before(json!({ field: before })).after(json!({ field: after }))
     }
 }

@@ -41,7 +41,7 @@ impl StaffCommand for ReleaseQuarantine {
     fn case(&self, state: &State) -> Case {
         let work: Vec<_> = state.quarantine.0.keys().map(Work::to_string).collect();
         let case = Case::new(Permission::QuarantineRelease, format!("province:{}", state.province));
-        Case { reason: Some(self.reason.clone()), before: json!(work), ..case }
+        Case { reason: Some(self.reason.clone()), before: json!(work), ..case }.undoes(&state.quarantine.0)
     }
 }
 

@@ -58,8 +58,9 @@ pub struct SetSpSuspended {
 }
 
 impl StaffCommand for SetSpSuspended {
-    fn case(&self, _: &State) -> Case {
+    fn case(&self, state: &State) -> Case {
         Case::of_sp(if self.suspended { Permission::SpSuspend } else { Permission::SpResume }, self.sp)
+            .undoes((state.sp(self.sp).map(|sp| sp.suspended), state.is_suspended_for_risk(self.sp)))
     }
 }
 

@@ -39,6 +39,8 @@ const SUSPENSIONS: [Permission; 6] = [
 /// The permissions that stop a part of it.
 const STOPS: [Permission; 4] =
     [Permission::ProductWithdraw, Permission::ProductDelete, Permission::TokenRevoke, Permission::TerminalBlock];
+/// A digest that no values have.
+const OUTDATED: [u8; 32] = [0; 32];
 
 /// The consequences of an approval, computed on a copy of the state.
 #[derive(Debug)]
@@ -261,8 +263,29 @@ fn decide(state: &mut State, actor: Actor, decision: &DecideApproval) -> Result<
         let is_returned = case.returned.is_positive() && case.permission != Permission::OrderSettleDelivery;
         requests::record_approval(state, (order, row.id), approval, is_returned.then_some(customer));
     }
+    if decision.approved && !(case.before.is_null() && case.undone.is_empty()) {
+        outdate_competing(state, &row);
+    }
     requests::schedule_removal(state, &row);
     Ok(Outcome::Done)
+}
+
+/// Marks the pending requests that were to replace the same values as `approved`. They stay outdated even if those
+/// values return, so that a spare request to lift a suspension cannot lift the next one.
+fn outdate_competing(state: &mut State, approved: &ApprovalRequest) {
+    let competing = state.approval_requests().filter(|row| {
+        row.status == ApprovalStatus::Pending
+            && row.replaces == approved.replaces
+            && row.permission == approved.permission
+            && row.command().is_some_and(|command| is_outdated(state, row, &command))
+    });
+    for id in competing.map(|row| row.id).collect::<Vec<_>>() {
+        state.staff.requests.get_mut(&id).expect("just found").replaces = Some(OUTDATED);
+    }
+}
+
+fn is_outdated(state: &State, row: &ApprovalRequest, command: &Command) -> bool {
+    row.replaces.is_some() && command.case(state).and_then(|case| case.replaced_digest()) != row.replaces
 }
 
 /// Ends a request whose rule refused it, and releases what its award, adjustment or settlement holds.
@@ -291,7 +314,7 @@ fn apply_decision(state: &mut State, row: &ApprovalRequest, checker: Name, appro
 /// Runs an approved command and stores its outcome for the maker, unless it would overwrite a later change.
 fn run_stored_command(state: &mut State, row: &ApprovalRequest, command: &[u8]) -> Result<Outcome, Refusal> {
     let command = decode(command);
-    if row.replaces.is_some() && command.case(state).and_then(|case| case.replaced_digest()) != row.replaces {
+    if is_outdated(state, row, &command) {
         // The command's own refusal is more specific.
         dry_run(state, row.maker, |state| command.decide(state))?;
         return Err(Refusal::ApprovalOutdated);

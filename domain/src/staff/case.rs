@@ -6,6 +6,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
+use crate::base::encoding;
 use crate::base::ids::{CorporateId, Msisdn, OrderId, ProductId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -32,6 +33,9 @@ pub struct Case {
     pub before: Value,
     /// The requested value; may be null.
     pub after: Value,
+    /// The encoded state that the command would undo, where `before` does not identify it. It must stay the same too,
+    /// but is not shown.
+    pub(crate) undone: Vec<u8>,
     /// The affected subscribers, if there are several.
     pub(crate) customers: Vec<Msisdn>,
     /// The SP that owns all affected rows. Users of an SP are refused unless it is theirs.
@@ -69,6 +73,7 @@ impl Case {
             customer: None,
             before: Value::Null,
             after: Value::Null,
+            undone: Vec::new(),
             customers: Vec::new(),
             sp: None,
             corporate: None,
@@ -114,13 +119,20 @@ impl Case {
         Self { after: serde_json::to_value(after).unwrap_or_default(), ..self }
     }
 
+    /// Names the block or the version that the command ends, so that its request cannot end a later one.
+    pub(crate) fn undoes(mut self, undone: impl Serialize) -> Self {
+        encoding::encode_onto(&undone, &mut self.undone);
+        self
+    }
+
     pub(crate) fn amount(self, amount: Money) -> Self {
         self.after(json!({ "amount": amount.to_string() }))
     }
 
-    /// Returns the digest of the value that the command replaces, or `None` if it sets no value.
+    /// Returns the digest of what the command replaces, or `None` if it neither sets nor undoes a value.
     pub(super) fn replaced_digest(&self) -> Option<[u8; 32]> {
-        (!self.after.is_null()).then(|| Sha256::digest(self.before.to_string()).into())
+        let digest = || Sha256::new().chain_update(self.before.to_string()).chain_update(&self.undone).finalize();
+        (!self.after.is_null() || !self.undone.is_empty()).then(|| digest().into())
     }
 
     /// Marks the command as returning `amount` to the subscriber, for the given reason.

@@ -149,6 +149,7 @@ impl StaffCommand for CreateToken {
             }
             Holder::Channel { daily_cash_limit } => Case::new(Permission::ChannelSet, name)
                 .before(active)
+                .undoes(state.token(*name).map(|token| token.created.digest))
                 .after(json!({ "daily_limit": daily_cash_limit.to_string(), "days": days, "from": from })),
             // No role has this permission.
             Holder::Monitor => Case::new(Permission::UserRecover, name),

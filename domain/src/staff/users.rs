@@ -44,7 +44,14 @@ impl StaffCommand for ChangeUser {
                 }
                 Case::new(Permission::UserRole, name).before(old.map(audit_json)).after(after)
             }
-            UserChange::Invite(_) => Case::new(Permission::UserFactor, name),
+            UserChange::Invite(_) => {
+                let user = state.staff_user(name);
+                // Each suspension revokes the sessions. So does a sign-out, with which a user must not delay this.
+                let suspension = user.filter(|user| user.suspended).map(|user| user.sessions_from);
+                let [before, after] = [true, false].map(|value| suspension.map(|_| json!({ "suspended": value })));
+                let case = Case::new(Permission::UserFactor, name).before(before).after(after);
+                case.undoes((suspension, user.map(|user| (&user.grant, user.invited_at))))
+            }
             // These users stop a rogue employee and undo the damage, so that employee must not remove them.
             UserChange::Suspend if state.staff_user(name).is_some_and(may_suspend) => {
                 Case::new(Permission::PrivilegedSuspend, name)

@@ -2,8 +2,10 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use mpss_domain::command::{ReleaseQuarantine, TopUpCash};
-use mpss_domain::{AccountId, Batch, Command, Money, Outcome, Refusal, State};
+use mpss_domain::command::{ChangeUser, DecideApproval, ReleaseQuarantine, TopUpCash};
+use mpss_domain::staff::users::UserChange;
+use mpss_domain::staff::{Actor, Grant, Role};
+use mpss_domain::{AccountId, Batch, Command, CommandEnvelope, Money, Outcome, Refusal, State};
 use mpss_mutants::Mutant;
 
 use crate::properties::world::{World, msisdn};
@@ -57,4 +59,28 @@ fn poisoned_command_is_refused_alone_until_three_of_its_kind_are() {
     assert_eq!(refusals(&mut state, vec![release.clone(), top_up(first, 1)]), [false, false]);
     assert_eq!(apply_past_panics(&mut state, vec![release]), [Outcome::Refused(Refusal::NothingQuarantined)]);
     assert_eq!(state.check_all(), Ok(()));
+}
+
+#[test]
+fn older_request_does_not_release_a_later_quarantine() {
+    let mut world = World::new(44);
+    let accounts = [0, 1].map(|serial| world.open(msisdn(44, serial), None));
+    for name in ["wei", "yun"] {
+        let grant = Grant { roles: vec![Role::Operator], company_account: Some(name.into()), ..Grant::default() };
+        let change = ChangeUser { name: name.parse().expect("a name"), change: UserChange::Add(grant, [1; 32]) };
+        world.submit(Command::ChangeUser(Box::new(change)));
+    }
+    let send = |world: &mut World, name: &str, command| {
+        let actor = Actor::User(name.parse().expect("a name"));
+        world.batch(vec![CommandEnvelope::staff(actor, command)]).replies.remove(0).outcome
+    };
+    Mutant::TopUpPanics.plant();
+
+    apply_past_panics(&mut world.state, vec![top_up(accounts[0], 666)]);
+    let release = Command::ReleaseQuarantine(ReleaseQuarantine { reason: "fixed".to_owned() });
+    let Outcome::ApprovalPending(approval) = send(&mut world, "wei", release) else { panic!("no request") };
+    apply_past_panics(&mut world.state, vec![top_up(accounts[1], 666)]);
+    let decision =
+        Command::DecideApproval(Box::new(DecideApproval { approval, approved: true, reason: String::new() }));
+    assert_eq!(send(&mut world, "yun", decision), Outcome::Refused(Refusal::ApprovalOutdated));
 }

@@ -287,6 +287,7 @@ impl Runner {
             "agreement" => {
                 let mut terms =
                     Agreement { version, ..Agreement::default_for(self.counterparty(step.name(0)?)?, BusinessDay(0)) };
+                terms.valid_from = step.get("from").map_or(Ok(terms.valid_from), day)?;
                 terms.their_cut = step.get("cut_minute").map_or(Ok(0), number)?;
                 terms.wait_files = step.get("wait").map_or(Ok(1), number)?;
                 let itemized = step.get("itemized") != Some("no");

@@ -461,7 +461,7 @@ impl Runner {
             "submit" | "sms-accepted" | "sms-not-accepted" | "refused" | "unknown" | "receipt" | "inbound-sms"
             | "reply" => self.sms_command(step)?,
             "user" | "roles" | "suspend-user" | "enrol" | "log-in" | "recover" | "agent" | "script-token"
-            | "revoke-token" => self.user_command(step)?,
+            | "invite-user" | "revoke-token" => self.user_command(step)?,
             "disconnect" | "connect" | "copy-directory" => connections::command(step, self.at)?,
             "loss-limits" => self.loss_limits_command(step)?,
             "join-nation" | "second-line" => self.delegation_command(step),

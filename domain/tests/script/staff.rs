@@ -4,12 +4,12 @@
 //! version.
 //!
 //! ```text
-//! user mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-user mei
+//! user mei roles=service_1,reviewer [phone=alice]     roles mei roles=finance     suspend-user mei     invite-user mei
 //! user hong roles=corporate corporate=acme
 //! enrol mei     log-in mei code=5     recover mei node=1
 //! initial-staff an=security,reviewer bao=security [monitor=prometheus]     enrol an initial
 //! see-staff users=2 tokens=1 audited=3 salted=yes     see-token prometheus roles=monitor|none
-//! agent counter limit=100.00     script-token nightly user=mei roles=finance     revoke-token counter
+//! agent counter limit=100.00 [secret=new]     script-token nightly user=mei roles=finance     revoke-token counter
 //! checker r1 by=chen [no]     approval-policy version=1 finance=10.00 ttl=1h
 //! check-refund o1 by=cai [no]     decides the order's newest held refund
 //! witness 51 lines=abc     reset-witness 51
@@ -116,6 +116,7 @@ impl Runner {
             "user" => change(UserChange::Add(grant, invitation)),
             "roles" => change(UserChange::Grant(grant)),
             "suspend-user" => change(UserChange::Suspend),
+            "invite-user" => change(UserChange::Invite(invitation)),
             "enrol" => {
                 let factors = Factors { encrypted: String::new(), recovery_codes: Vec::new() };
                 let invitation =
@@ -135,7 +136,7 @@ impl Runner {
                 let holder = Holder::Channel { daily_cash_limit: step.money("limit")? };
                 Command::CreateToken(Box::new(CreateToken {
                     name,
-                    digest: [2; 32],
+                    digest: step.get("secret").map_or([2; 32], initial_digest),
                     holder,
                     from: Vec::new(),
                     days: 90,

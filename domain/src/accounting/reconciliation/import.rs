@@ -34,6 +34,7 @@ impl StaffCommand for ImportFile {
         let sp = if let Counterparty::Sp(sp) = self.counterparty { Some(sp) } else { None };
         let needs_checker = self.counterparty.is_custody() && self.rewrites_statements(state);
         Case { sp, needs_checker, ..Case::new(Permission::ReconUpload, &self.counterparty) }
+            .undoes(state.run_of(&self.counterparty, self.day).and_then(|run| run.files.last()))
             .after(json!({ "day": self.day.to_string(), "sha256": hex::encode(self.file.sha256) }))
     }
 }

@@ -28,6 +28,8 @@ impl StaffCommand for SetSpGrade {
         Case { reason: Some(self.reason.clone()), ..Case::new(Permission::SpGrade, self.sp) }
             .before(state.grade_of(self.sp).map(|grade| json!({ "risk_grade": grade.name() })))
             .after(json!({ "risk_grade": self.grade.name() }))
+            // A confirmed case leaves the lowest grade as it is.
+            .undoes(state.supervision_history(self.sp).iter().rev().find_map(|entry| entry.case))
     }
 }
 

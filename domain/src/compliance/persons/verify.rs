@@ -127,7 +127,8 @@ impl StaffCommand for VerifyInPerson {
         let msisdn = self.msisdn;
         let key = self.identity.key;
         let mut case = case_with_proof(state, Permission::IdDocumentRecord, "id-document", msisdn)
-            .before(state.subscriber(msisdn).map(|row| row.tier.name()));
+            .before(state.subscriber(msisdn).map(|row| row.tier.name()))
+            .undoes(state.person_of(msisdn));
         case.after["tier"] = "full".into();
         case.after["valid_until"] = json!(self.identity.valid_until.map(|day| day.to_string()));
         case.after["replaces_person"] = state.person_of(msisdn).is_some_and(|known| known != key).into();

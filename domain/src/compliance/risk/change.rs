@@ -61,8 +61,16 @@ impl StaffCommand for ChangeRiskCase {
             CaseChange::Suspend => (Permission::RiskCaseHandle, json!({ "action": "suspend" })),
             CaseChange::Ignore(days) => (Permission::RiskCaseRelax, json!({ "action": "ignore", "days": days })),
         };
-        let customers = state.risk_case(self.case).map(|case| state.risk_numbers(case)).unwrap_or_default();
-        Case { customers, reason: Some(self.text.clone()), ..Case::new(permission, self.case) }.after(after)
+        let row = state.risk_case(self.case);
+        let customers = row.map(|row| state.risk_numbers(row)).unwrap_or_default();
+        let case = Case { customers, reason: Some(self.text.clone()), ..Case::new(permission, self.case) }.after(after);
+        match (&self.change, row) {
+            (CaseChange::Unfreeze, Some(row)) => case.undoes(freeze::active(state, row)),
+            (CaseChange::Ignore(_), Some(row)) => {
+                case.undoes(state.risk_cases_of(row.subject).filter_map(|other| other.ignored).collect::<Vec<_>>())
+            }
+            _ => case,
+        }
     }
 }
 

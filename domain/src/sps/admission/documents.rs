@@ -83,8 +83,11 @@ pub struct RenewDocument {
 }
 
 impl StaffCommand for RenewDocument {
-    fn case(&self, _: &State) -> Case {
-        Case::new(Permission::SpDocument, self.application).after(describe(&self.document))
+    fn case(&self, state: &State) -> Case {
+        let mut documents = state.sp_application(self.application).into_iter().flat_map(|row| &row.documents);
+        Case::new(Permission::SpDocument, self.application)
+            .undoes(documents.find(|old| old.kind == self.document.kind))
+            .after(describe(&self.document))
     }
 }
 

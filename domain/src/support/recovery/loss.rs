@@ -123,6 +123,7 @@ pub struct LiftLossReport {
 impl StaffCommand for LiftLossReport {
     fn case(&self, state: &State) -> Case {
         identity::case_with_proof(state, Permission::LossLift, "loss-report", self.msisdn)
+            .undoes(state.loss_report(self.msisdn).map(|report| report.work_order))
     }
 }
 

@@ -87,7 +87,20 @@ impl Reference {
             Command::SetBillPolicy(_) => format!("{:?}", self.bills.policy),
             Command::InstallNumberPlan(_) => self.numbers.epoch.to_string(),
             Command::SetDraw(request) => format!("{:?}", self.closing.get(&(request.product, request.draw.id))),
+            Command::SetSpSuspended(request) => format!("{:?}", self.sps.get(&request.sp).map(|sp| sp.suspended)),
             _ => String::new(),
+        }
+    }
+
+    /// Makes the requests that were to replace the same values as `approved` outdated for good.
+    fn outdate_competing(&mut self, approved: &ApprovalRequest) {
+        let competing = self.approvals.iter().filter(|(_, other)| {
+            std::mem::discriminant(&other.command) == std::mem::discriminant(&approved.command)
+                && other.replaces == approved.replaces
+                && self.replaced_by(&other.command) != other.replaces
+        });
+        for id in competing.map(|(id, _)| *id).collect::<Vec<_>>() {
+            "outdated".clone_into(&mut self.approvals.get_mut(&id).expect("just found").replaces);
         }
     }
 
@@ -131,6 +144,7 @@ impl Reference {
                 self.approvals.insert(decision.approval, ApprovalRequest { is_decided, ..request });
                 return Err(refusal);
             }
+            self.outdate_competing(&request);
             let returned = match &request.command {
                 Command::ReverseOrder(reversal) => Some(reversal.order),
                 Command::RefundOrder(refund) => Some(refund.order),
