@@ -326,7 +326,8 @@ def test_roles_see_their_own_pages_and_changes_await_approval(staff):
     expect("the reviewer's pages", [reviewer.go(path).status for path in paths], [200, 200, 404, 404, 404])
     expect("the SP's pages", [seller.go(path).status for path in paths], [404, 404, 200, 200, 200])
     key = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb"
-    expect("a new key", "awaits_approval" in seller.go("/sp/keys", key_id="a", algorithm="ed25519", public_key=key).body, True)
+    seller.go(re.search(r'href="(/tasks/set_sp_key\?id=[\w-]+)', seller.go("/sp/keys").body)[1])
+    expect("a new key", key in seller.go("/tasks/set_sp_key", key_id="a", algorithm="ed25519", public_key=key).body, True)
     demo.request_as("hua", "POST /v1/sps", {"name": "another", "webhook_url": "https://another.example/"}, "lin")
     other = demo.request_as("hua", "GET /v1/sps")["sps"][-1]["sp_id"]
     expect("another SP's keys", demo.operator.request(f"GET /v1/sps/{other}/keys", demo.session("zhu")).status, 404)

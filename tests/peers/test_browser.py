@@ -234,10 +234,11 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
     with contextlib.ExitStack() as stack:
         seller = site.browser(stack, width, height, language)
         site.sign_in_staff(seller, "zhu")
-        seller.open(f"{site.staff}/sp/upload")
-        seller.fill("form[action='/sp/products']", title=title, price="3.00")
-        seller.choose("form[action='/sp/products'] [name=application]", "ticketing")
-        seller.press("form[action='/sp/products'] button")
+        seller.open(f"{site.staff}/tasks/upload_product?back=/sp/products")
+        seller.fill("form[action='/tasks/upload_product']", title=title, price="3.00")
+        seller.choose("form[action='/tasks/upload_product'] [name=application]", "ticketing")
+        seller.choose("form[action='/tasks/upload_product'] [name=scope]", "local")
+        seller.press("form[action='/tasks/upload_product'] button")
         seller.open(f"{site.staff}/sp/products")
         seller.wait_for_text(title)
         seller.screenshot("sp-products")
@@ -246,11 +247,11 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         reviewer.open(f"{site.staff}/review")
         reviewer.screenshot("review")
         product = site.product_in_review(title)
-        reviewer.press(f"form[action='/review/products/{product}/review'] button[value=approve]")
+        reviewer.press(f"form[action='/tasks/approve_product']:has([value='{product}']) button")
         reviewer.open(f"{site.staff}/review?list=approved&q={width}")
-        reviewer.press(f"form[action='/review/products/{product}/publish'] button")
+        reviewer.press(f"form[action='/tasks/publish_product']:has([value='{product}']) button")
         reviewer.open(f"{site.staff}/review?list=published")
-        reviewer.one(f"form[action='/review/products/{product}/withdraw']")
+        reviewer.one(f"form[action='/tasks/withdraw_product']:has([value='{product}'])")
         buyer = site.browser(stack, width, height, language)
         site.sign_in(buyer, msisdn)
         site.buy(buyer, product)
@@ -262,8 +263,8 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         seller.wait_for_text(order)
         seller.screenshot("sp-orders")
         seller.open(f"{site.staff}/sp/orders/{order}")
-        refund = f"form[action='/sp/orders/{order}/refund']"
-        seller.expand(refund)
+        seller.press("a[href^='/tasks/refund_order']")
+        refund = "form[action='/tasks/refund_order']"
         seller.fill(refund, amount="1.00", reason="half a day")
         seller.press(f"{refund} button")
         # A ticket cannot be refunded in part.
@@ -283,14 +284,14 @@ def test_product_is_uploaded_approved_bought_refunded_and_suspended(site, width,
         reviewer.open(f"{site.staff}/merchants")
         reviewer.screenshot("sps")
         sp = site.nation.request_ok("GET", f"/v1/products/{product}")["sp_id"]
-        suspend = f"form[action='/operations/suspend_sp']:has([value='{sp}'])"
+        suspend = f"form[action='/tasks/suspend_sp']:has([value='{sp}'])"
         reviewer.press(f"details:has([value='{sp}']) > summary")
         reviewer.press(f"{suspend} button")
         buyer.open(f"{site.portal}/shop")
         if title in buyer.text():
             raise CheckFailed("the products of a suspended SP are still shown")
         reviewer.open(f"{site.staff}/merchants")
-        reviewer.press("form[action='/operations/resume_sp'] button")
+        reviewer.press("form[action='/tasks/resume_sp'] button")
         expect("the page after a change that needs approval", "/operator/approvals?id=" in reviewer.driver.current_url, True)
         # The variants for other screens use the same SP.
         site.nation.request_ok("POST", f"/v1/sps/{sp}/resume", {})
@@ -467,7 +468,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         checker.wait_for_text("Nothing is awaiting your approval")
 
         for browser in (maker, checker):
-            pages = [link.get_attribute("href") for link in browser.find("#menu li a")]
+            pages = browser.console_pages()
             for page in pages:
                 browser.open(page)
                 browser.screenshot(page.rsplit("/", 1)[-1])

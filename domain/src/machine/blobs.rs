@@ -20,19 +20,21 @@ impl State {
         archived
             .chain(of_work_orders)
             .chain(self.dispute_attachments().map(|file| file.blob))
+            .chain(self.sp_applications().flat_map(|row| &row.documents).filter_map(|document| document.sha256))
             .chain(self.report_files())
-            .chain(pending.filter_map(|row| blob_to_import(&row.command()?)))
+            .chain(pending.filter_map(|row| blob_of(&row.command()?)))
             .chain(of_runs)
             .chain(self.bill_files().map(|file| file.summary.sha256))
             .chain(self.port_files().iter().filter(|file| !file.is_done()).map(|file| file.summary.blob))
     }
 }
 
-fn blob_to_import(command: &Command) -> Option<[u8; 32]> {
+fn blob_of(command: &Command) -> Option<[u8; 32]> {
     match command {
         Command::ImportFile(import) => Some(import.file.sha256),
         Command::ImportBillFile(import) => Some(import.summary.sha256),
         Command::ImportPortFile(import) => Some(import.summary.blob),
+        Command::RenewDocument(renewal) => renewal.document.sha256,
         _ => None,
     }
 }

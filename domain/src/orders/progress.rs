@@ -9,6 +9,7 @@ use crate::orders::payment::{Payment, PaymentStatus};
 use crate::orders::{Order, OrderEvent, OrderStatus};
 use crate::partners::admission;
 use crate::quotas::{Owner, Quota};
+use crate::sps::admission::first_sale;
 use crate::sps::events;
 use crate::state::State;
 use crate::state::effect::Effect;
@@ -38,6 +39,9 @@ pub(crate) fn order_event(state: &mut State, order: &mut Order, event: OrderEven
     rejections::record::order_moved(state, order, event, before);
     if before == OrderStatus::Delivering && order.status == OrderStatus::Delivered {
         Quota::SpRequests.release(state, Owner::Sp(order.sp), REQUESTS_PER_SALE);
+    }
+    if event == OrderEvent::Delivered {
+        first_sale::record_sale(state, order.sp, order.id);
     }
     if matches!(event, OrderEvent::Refunded(..) | OrderEvent::RefundDeclined(..) | OrderEvent::Reversed) {
         crate::support::disputes::queries::review_disputes(state, order.id);

@@ -14,13 +14,14 @@
 use mpss_pages::capability::Capability;
 use mpss_pages::page::Page;
 
+mod admission;
 mod change_cells;
 mod console;
 pub mod embed;
 mod merchant;
 mod navigation;
 mod operator;
-mod reviewer;
+mod orders;
 mod routers;
 mod subscriber;
 mod tasks;
@@ -42,8 +43,9 @@ fn console_pages() -> Vec<Page> {
         console::pages(),
         console::subscriber::pages(),
         mpss_pages::task::pages(),
-        reviewer::pages(),
+        admission::pages(),
         merchant::pages(),
+        orders::pages(),
     ];
     groups.into_iter().flatten().collect()
 }

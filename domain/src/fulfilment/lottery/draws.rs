@@ -69,7 +69,7 @@ impl StaffCommand for SetDraw {
             Permission::DrawSet
         };
         Case::of_product(state, permission, self.product)
-            .before(current.map(|at| json!({ "closes_at": at.to_string() })))
+            .before(current.map(|at| json!({ "closes_at": at.to_string(), "draw_id": self.draw.id.to_string() })))
             .after(json!({ "closes_at": self.draw.closes_at.to_string(), "draw_id": self.draw.id.to_string() }))
     }
 }

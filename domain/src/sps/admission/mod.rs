@@ -11,6 +11,7 @@
 
 pub(crate) mod check;
 pub mod documents;
+pub(crate) mod first_sale;
 pub(crate) mod grade;
 pub(crate) mod queries;
 pub mod review;
@@ -19,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::base::credit_code::CreditCode;
 use crate::base::encrypted::EncryptedBankAccount;
-use crate::base::ids::{SpApplicationId, SpId};
+use crate::base::ids::{OrderId, SpApplicationId, SpId};
 use crate::base::money::Money;
 use crate::base::named_enum::named_enum;
 use crate::base::table::Table;
@@ -48,7 +49,7 @@ named_enum! {
     }
 }
 
-/// A document of an SP or a corporate customer. The file itself is kept elsewhere.
+/// A document of an SP or a corporate customer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Document {
     /// Kind of document; an SP has at most one of each.
@@ -57,7 +58,8 @@ pub struct Document {
     pub number: String,
     /// Name of the file.
     pub file: String,
-    /// SHA-256 of the file; `None` when it was not given.
+    /// SHA-256 of the file; `None` when it was not given. An SP's file is the blob with this digest; that of a
+    /// corporate customer is kept elsewhere.
     pub sha256: Option<[u8; 32]>,
     /// Last day on which it is valid, in China time.
     pub valid_until: BusinessDay,
@@ -194,6 +196,8 @@ pub struct Admissions {
     pub(crate) rows: Table<SpApplicationId, SpApplication, 16>,
     /// The application of each SP.
     pub(crate) of_sp: Table<SpId, SpApplicationId, 64>,
+    /// The first delivered order of each SP that has an application. The order may have been pruned.
+    first_sales: Table<SpId, OrderId, 64>,
     /// The credit codes of the applications that are not rejected.
     credit_codes: Table<CreditCode, (), 64>,
     pub(crate) policy: AdmissionPolicy,

@@ -13,19 +13,29 @@ use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{AGREEMENTS, BALANCES, MERCHANTS, ORDERS, PRODUCTS};
 use mpss_pages::{products, webhook_log};
+use mpss_values::Application;
 
 use super::changes::{self, LastChanges};
 use super::sales;
+use crate::admission::checklist::Checklists;
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
     let state = request.or_error_page(request.read(Permission::ProductRead).await)?;
     let mut page = PageBuilder::named(&request, MERCHANTS);
-    page.operation_buttons(&["request_sp_admission", "admit_sp"], &[]);
+    page.operation_buttons(&["request_sp_admission"], &[]);
     page.form(Form::search(&request, MERCHANTS, request.t("商户名称或编号", "Merchant name or ID")));
     let last = LastChanges::read(&mut page, "sp").await;
-    let found = state.sps().filter(|sp| request.matches_search(&[&sp.name, &sp.id.to_string()]));
-    let table = table(&page, &state, found.collect(), &last);
+    let mut found: Vec<_> = state.sps().filter(|sp| request.matches_search(&[&sp.name, &sp.id.to_string()])).collect();
+    if request.query.has("awaiting") {
+        let checklists = Checklists::of(&state);
+        found.retain(|sp| state.application_of(sp.id).is_some_and(|row| checklists.awaits(&request, row)));
+        page.note(request.t(
+            "以下新商户有待您办理的入驻步骤，请打开商户查看清单。",
+            "These new merchants have a step for you. Open one to see its checklist.",
+        ));
+    }
+    let table = table(&page, &state, found, &last);
     page.table_or(table, request.t("没有符合条件的商户。", "No matching merchants."));
     Ok(page.render(None))
 }
@@ -80,27 +90,43 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let sp = console.lookup(|state, id: SpId| state.sp(id))?;
     let id = sp.id.to_string();
     let mut page = console.page(&sp.name, &format!("{MERCHANTS}/{id}"));
-    page.operation_buttons(&["set_sp_webhook", "get_prize_pool"], &[("id", &id)]);
-    if let Some((_, link)) = request.operation_link("list_sp_keys", &page.layout.here, &[("id", &id)]) {
-        page.quiet_button(console.t("签名密钥", "Signing keys"), link);
+    if !sp.suspended {
+        page.operation_buttons(&["upload_product"], &[("sp_id", &id)]);
     }
+    if let Some(link) = crate::orders::link(&request, &[("sp", &id)]) {
+        page.quiet_button(request.t("订单", "Orders"), link);
+    }
+    page.quiet_button(console.t("密钥", "Keys"), format!("{MERCHANTS}/{id}/keys"));
     if request.can(Permission::ApplicationRead) {
-        page.quiet_button(console.t("风险管理", "Supervision"), format!("{MERCHANTS}/{id}/supervision"));
+        page.quiet_button(console.t("资质与风险", "Licence and risk"), format!("{MERCHANTS}/{id}/supervision"));
     }
     if request.can(Permission::AccountingRead) {
         page.quiet_button(console.t("协议与费率", "Agreement and fees"), format!("{AGREEMENTS}/sp%3A{id}"));
         page.quiet_button(console.t("结算", "Settlement"), format!("{BALANCES}/sp%3A{id}"));
     }
+    let task = |task| request.operation_link(task, &page.layout.here, &[("id", &id)]);
+    let tasks = [task("set_sp_webhook"), task(if sp.suspended { "resume_sp" } else { "suspend_sp" })];
+    let mut rows = products::rows(&console.state);
+    rows.retain(|row| row.sp == sp.id);
+    let pool = console.state.prize_pool(sp.id);
+    let has_pool = pool.is_positive() || rows.iter().any(|row| row.application == Application::Lottery);
+    let pool = request.read_local(Permission::AwardRead, |_| has_pool.then(|| Cell::yuan(pool)));
+    let tasks = tasks.into_iter().chain([task("move_prize_pool").filter(|_| has_pool)]);
+    tasks.flatten().for_each(|(label, link)| page.quiet_button(label, link));
+    let contact = request.read_local(Permission::ApplicationRead, |state| {
+        state.application_of(sp.id).map(|row| Cell::text(&row.contact.name).caption(&row.contact.phone))
+    });
+    Checklists::add_if_open(&mut page, &console.state, sp.id);
     page.facts(vec![
         (console.t("状态", "Status"), status(&request, sp)),
         (console.t("商户编号", "Merchant ID"), Cell::text(&id)),
         (console.t("入驻时间", "Onboarded"), Cell::time(sp.admitted_at)),
         (console.t("通知地址", "Webhook URL"), Cell::text(&sp.webhook_url)),
+        (console.t("联系人", "Contact"), contact.unwrap_or_default()),
+        (console.t("奖池余额", "Prize pool"), pool.unwrap_or_default()),
     ]);
     changes::add_last(&mut page, "sp", &id).await;
 
-    let mut rows = products::rows(&console.state);
-    rows.retain(|row| row.sp == sp.id);
     let on_sale = rows.iter().filter(|row| row.status == ProductStatus::Published.into()).count();
     if sp.suspended {
         page.warning(console.t(
@@ -136,6 +162,16 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     page.heading(console.t("商品", "Products"));
     page.table_or(table, console.t("暂无商品。", "No products yet."));
     Ok(page.render(None))
+}
+
+pub(super) async fn keys(request: PageRequest) -> PageResult {
+    request.require_staff(Permission::ProductRead)?;
+    let console = Console::open(&request, Permission::ProductRead).await?;
+    let sp = console.lookup(|state, id: SpId| state.sp(id))?;
+    let title = format!("{} · {}", console.t("密钥", "Keys"), sp.name);
+    let mut page = console.page(&title, &format!("{MERCHANTS}/{}/keys", sp.id));
+    page.quiet_button(console.t("← 返回", "← Back"), format!("{MERCHANTS}/{}", sp.id));
+    crate::merchant::keys::render(page, sp.id).await
 }
 
 pub(super) async fn webhooks(request: PageRequest) -> PageResult {

@@ -24,7 +24,8 @@ mod number_plan;
 mod order;
 mod overview;
 mod presets;
-mod product;
+pub(crate) mod product;
+mod product_review;
 pub(crate) mod sales;
 mod search;
 mod service_levels;
@@ -50,6 +51,8 @@ pub(crate) fn pages() -> Vec<Page> {
         Page::at(MERCHANTS).get(merchants::list),
         Page::at("/merchants/{id}").get(merchants::show),
         Page::at("/merchants/{id}/webhooks").get(merchants::webhooks),
+        Page::at("/merchants/{id}/keys").get(merchants::keys),
+        Page::at(mpss_pages::routes::REVIEW).get(product_review::show),
         Page::at(PRODUCTS).get(product::list),
         Page::at("/merchants/products/{id}").get(product::show),
         Page::at(USERS).get(credentials::users),

@@ -70,6 +70,9 @@ fn own_tasks(console: &Console<'_>, approvals: usize) -> Vec<(&'static str, &'st
         all.push((console.t("审核商品", "Review products"), REVIEW, products));
         all.push((console.t("审核商户申请", "Review merchant applications"), APPLICATIONS, applications));
     }
+    let checklists = crate::admission::checklist::Checklists::of(state);
+    let admitted = state.sp_applications().filter(|row| checklists.awaits(request, row)).count();
+    all.push((console.t("为新商户办理入驻步骤", "Set up new merchants"), "/merchants?awaiting=me", admitted));
     if request.can(Permission::SpReview) {
         let last_day = console.today().0 + u32::from(REVIEW_DAYS_AHEAD);
         let due = state.sps().filter(|sp| state.sp_review_due(sp.id).is_some_and(|day| day.0 <= last_day)).count();

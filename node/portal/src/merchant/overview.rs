@@ -10,6 +10,7 @@ use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{SP_DISPUTES, SP_HOME, SP_STANDING, SP_WEBHOOKS};
 use mpss_pages::webhook_log;
 
+use crate::admission::checklist::Checklists;
 use crate::console::sales;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
@@ -32,6 +33,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         ));
         page.links(vec![Cell::text(console.t("查看争议", "Show the disputes")).link(SP_DISPUTES)]);
     }
+    Checklists::add_if_open(&mut page, &console.state, sp);
+    page.everyday_tasks();
     webhook_log::add_summary(&mut page, sp, SP_WEBHOOKS).await;
     sales::add_of_merchant(&mut page, sp, console.today()).await;
     page.heading(console.t("结算", "Settlement"));

@@ -187,6 +187,7 @@ fn add_request(
     let plain = || Description { subject: Cell::text(about(approval)), ..Description::default() };
     let complete = corporate::describe(request, approval)
         .or_else(|| mpss_compliance::pages::describe_request(request, approval))
+        .or_else(|| crate::admission::describe_renewal(request, approval))
         .or_else(|| describe_province(request, approval));
     // Those descriptions have all changes.
     let changes: &[_] = if complete.is_some() { &[] } else { approval.changes.as_slice() };
@@ -196,10 +197,11 @@ fn add_request(
     let province = approval.approval_id.value().province();
     let province = province.filter(|province| *province != request.portal.province());
     let work_order = approval.work_order_id.as_ref().map(|id| Cell::text(id).link(format!("{WORK_ORDERS}/{id}")));
+    let maker = if approval.maker == "node" { request.t("系统自动发起", "The system") } else { &approval.maker };
     let mut facts = vec![
         (request.t("所在省", "Province"), Cell::maybe(province.map(|code| request.province_name(&code.to_string())))),
         (request.t("工单", "Work order"), work_order.unwrap_or_default()),
-        (request.t("发起人", "Requested by"), Cell::text(&approval.maker)),
+        (request.t("发起人", "Requested by"), Cell::text(maker)),
         (request.t("发起时间", "Requested at"), requested_at.map(Cell::time).unwrap_or_default()),
         (request.t("事由", "Reason"), Cell::text(&approval.reason)),
         (request.t("操作对象", "Subject"), subject),

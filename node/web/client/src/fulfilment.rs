@@ -186,6 +186,12 @@ pub struct CheckTicketRequest<'a> {
     #[serde(borrow)]
     #[schema(value_type = String, example = "03D8-T8GA-0001-3000-2W5E-YC3M-6Z0R-Q7BK")]
     pub code: Str<'a>,
+    /// Accepts only the tickets of this SP. Any other is refused as `ticket_not_found`, and stays unused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sp_id: Option<Input<SpId>>,
+    /// Accepts only the tickets of this product, in the same way.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub product_id: Option<Input<ProductId>>,
 }
 
 /// Shipment details of an order.

@@ -155,7 +155,7 @@ pub struct ApplicationResponse {
     pub log_index: u64,
 }
 
-/// A document of an SP or a corporate customer. Its file is kept elsewhere.
+/// A document of an SP or a corporate customer.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = SpDocument)]
@@ -168,12 +168,23 @@ pub struct SpDocument {
     /// File name.
     #[schema(value_type = String, max_length = 100, example = "licence-2026.pdf")]
     pub file: Text,
-    /// SHA-256 of its file, in hex.
+    /// SHA-256 of its file, in hex. Upload an SP's file first, with `POST /v1/sp-documents/scans`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^[0-9a-f]{64}$")]
     pub sha256: Option<Text>,
     /// Expiry date: the last valid day, in China.
     pub valid_until: Input<Day>,
+}
+
+/// The uploaded file of a document.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = SpDocumentScan)]
+pub struct ScanResponse {
+    /// The file name, whose extension matches the contents.
+    #[schema(example = "licence-2026.pdf")]
+    pub file: String,
+    /// SHA-256 of the file, in hex.
+    pub sha256: String,
 }
 
 /// An SP's pending webhooks and recent attempts.

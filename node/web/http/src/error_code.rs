@@ -202,6 +202,12 @@ error_codes! {
     LocalOnly = 351 "local_only" 403 never "This listener serves only its own machine: use localhost or a loopback address, and no proxy" "此端口仅限本机直接访问";
     /// A role of the caller may not be used from the client's address.
     NetworkNotAllowed = 352 "network_not_allowed" 403 never "Your role cannot be used from this network" "当前网络不在该角色允许的范围内";
+    /// The scan of a document is neither a picture nor a PDF file.
+    ScanUnsupported = 360 "scan_unsupported" 415 never
+        "Upload a photo or a scan as a JPEG, PNG, GIF, WebP or PDF file" "请上传照片或扫描件，格式为 JPG、PNG、GIF、WebP 或 PDF";
+    /// No scan with this digest is stored. An upload that no document names is deleted after 20 minutes or more.
+    ScanNotUploaded = 361 "scan_not_uploaded" 422 never
+        "The file of the document is not stored. Upload it again" "证照文件未上传或已过期，请重新上传";
 }
 
 #[cfg(test)]

@@ -50,7 +50,7 @@ pub enum Section {
     Approvals,
     /// Orders.
     Orders,
-    /// Sales in a shop; only for merchants.
+    /// Sales in a shop and ticket checks; only for merchants.
     Till,
     /// Customer service.
     Service,
@@ -81,7 +81,7 @@ impl Section {
             Self::Start => ("home", "总览与统计", "Overview"),
             Self::Approvals => ("check", "待复核", "Pending approvals"),
             Self::Orders => ("orders", "订单", "Orders"),
-            Self::Till => ("card_sale", "门店收款", "In-store sales"),
+            Self::Till => ("card_sale", "收款与检票", "Tills and tickets"),
             Self::Service => ("message", "客户服务", "Customer service"),
             Self::Merchants => ("shopping", "商户与商品", "Merchants and products"),
             Self::Corporate => ("user", "集团代付", "Corporate pay"),

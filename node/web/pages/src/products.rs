@@ -5,7 +5,7 @@ use mpss_domain::{SpId, State};
 use mpss_values as values;
 use mpss_values::{Application, Scope, Timestamp, Yuan};
 
-use crate::builder::{Cell, Form, Tone};
+use crate::builder::{Cell, Tone};
 use crate::labelled::Labelled;
 use crate::lang::Lang;
 
@@ -88,15 +88,6 @@ impl ProductRow {
         };
         badge.caption(self.rejected_because.as_deref().unwrap_or_default())
     }
-}
-
-/// Returns the form that takes a product off sale by posting to `action`.
-pub fn withdraw_form(lang: Lang, action: String) -> Form {
-    let consequence = lang.t(
-        "下架后用户将无法购买该商品，已有订单不受影响。",
-        "Customers can no longer buy it. Existing orders are not affected.",
-    );
-    Form::post(action).confirm(lang.t("下架", "Withdraw"), consequence)
 }
 
 /// Returns all products of the province except deleted ones, newest first.

@@ -15,7 +15,6 @@ use mpss_core::accounting::ledger::period::Period;
 use mpss_core::accounting::statements::{Statement, StatementRow};
 use mpss_core::context::Context;
 use mpss_core::request_error::RequestError;
-use mpss_core::sp_orders::SpOrders;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::clearing::memos::Memo;
 use mpss_domain::accounts::policy::Policy;
@@ -24,13 +23,15 @@ use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::base::ids::AnyId;
 use mpss_domain::cold::ColdRef;
 use mpss_domain::compliance::CompliancePolicy;
+use mpss_domain::fulfilment::tickets::TicketId;
 use mpss_domain::ledger::TrialBalanceLine;
 use mpss_domain::policy::Policies;
 use mpss_domain::staff::{Name, Permission};
 use mpss_domain::support::policy::ServicePolicy;
-use mpss_domain::{BusinessDay, LogTime, Msisdn, Refusal, SpId, State};
+use mpss_domain::{BusinessDay, LogTime, Msisdn, Refusal, State};
 use mpss_http::ErrorCode;
 
+use crate::form::Fields;
 use crate::request::PageRequest;
 
 /// A copy-on-write snapshot of the state that the user may read. Long scans do not block writers.
@@ -50,14 +51,6 @@ impl Records<'_> {
             return Ok(self.state.clone());
         }
         Ok(self.context.replica.with_cold_rows(self, names).await?)
-    }
-
-    /// Returns the orders of `sp` that were placed in `range`; see [`SpOrders::find`].
-    ///
-    /// # Errors
-    /// Fails if the records cannot be read.
-    pub async fn find_orders(&self, sp: SpId, range: Range<LogTime>) -> Result<SpOrders, RequestError> {
-        SpOrders::find(self.context, sp, range).await
     }
 
     /// Returns the trial balance at the end of `day`.
@@ -182,7 +175,7 @@ impl PageRequest {
         Box::pin(async move {
             self.check(permission)?;
             let state = self.portal.read_newest(|state| Box::new(state.clone())).await?;
-            self.audit(permission, self.subject(), None).await?;
+            self.audit(permission, self.subject(), self.customer()).await?;
             Ok(Records { state, context: &self.portal.context })
         })
     }
@@ -212,8 +205,31 @@ impl PageRequest {
     pub fn read_local<T>(&self, permission: Permission, query: impl FnOnce(&State) -> Option<T>) -> Option<T> {
         self.check(permission).ok()?;
         let found = self.portal.context.replica.read(query)?;
-        self.audit_later(permission);
+        self.audit_later(permission, self.customer());
         Some(found)
+    }
+
+    /// Records that the page shows something about the subscriber `msisdn`, as [`Self::read_local`] records a read.
+    pub fn audit_subscriber_read(&self, msisdn: Msisdn) {
+        self.audit_later(Permission::SubscriberRead, Some(msisdn));
+    }
+
+    /// Makes the audit records of this request's reads name the record and the subscriber of a task's `link`.
+    pub(crate) fn attribute_reads(&mut self, task_path: String, link: &Fields) {
+        let values = || link.without("").map(|(_, value)| value);
+        let owner = |state: &State, id: &str| {
+            let of_account = id.parse().ok().and_then(|id| state.account(id)).map(|row| row.msisdn);
+            of_account.or_else(|| Some(state.order(id.parse().ok()?)?.msisdn))
+        };
+        let customer = Msisdn::parse_lenient(link.get("msisdn"))
+            .or_else(|| self.portal.context.replica.read(|state| values().find_map(|id| owner(state, id))));
+        let id = values().find_map(|value| value.parse::<AnyId>().ok());
+        self.about = Some(Box::new((id.map_or(task_path, |id| id.to_string()), customer)));
+    }
+
+    /// Returns the subscriber whom [`Self::attribute_reads`] has found.
+    pub(crate) fn customer(&self) -> Option<Msisdn> {
+        self.about.as_ref()?.1
     }
 
     /// Reads the records of the signed-in subscriber from this replica. Returns `None` without such a session.
@@ -225,6 +241,11 @@ impl PageRequest {
     /// Reads the policies from this replica.
     pub fn policies<T>(&self, query: impl FnOnce(PolicyView<'_>) -> T) -> T {
         self.portal.context.replica.read(|state| query(PolicyView(state)))
+    }
+
+    /// Returns the ticket with this `code`, if this province has signed it.
+    pub fn signed_ticket(&self, code: &str) -> Option<TicketId> {
+        self.portal.context.tickets.as_ref()?.read(&mpss_http::validation::field::ungrouped(code))
     }
 
     /// Returns `true` while the province is closed after a restore.
@@ -244,7 +265,8 @@ impl PageRequest {
 
     /// Returns the id in the path, or else the route. Other text in a path must not reach the audit log.
     fn subject(&self) -> String {
-        self.id().parse::<AnyId>().map_or_else(|_| self.route.clone(), |id| id.to_string())
+        let of_path = || self.id().parse::<AnyId>().map_or_else(|_| self.route.clone(), |id| id.to_string());
+        self.about.as_ref().map_or_else(of_path, |about| about.0.clone())
     }
 
     /// Returns the audit record of a read, if `permission` needs one.
@@ -272,9 +294,9 @@ impl PageRequest {
         })
     }
 
-    fn audit_later(&self, permission: Permission) {
+    fn audit_later(&self, permission: Permission, customer: Option<Msisdn>) {
         let mut pending = self.pending_audit.lock();
-        if let Some(event) = self.audit_event(permission, self.subject(), None)
+        if let Some(event) = self.audit_event(permission, self.subject(), customer)
             && !pending.contains(&event)
         {
             pending.push(event);

@@ -61,6 +61,10 @@ pub const SP_WEBHOOKS: &str = "/sp/webhooks";
 pub const SP_SUPPORT: &str = "/sp/support";
 /// A merchant's till page, and the parent of the page of each till.
 pub const SP_TILL: &str = "/sp/till";
+/// The page on which a merchant checks tickets.
+pub const SP_TICKETS: &str = "/sp/tickets";
+/// A merchant's signing keys.
+pub const SP_KEYS: &str = "/sp/keys";
 /// A merchant's tills and printed signs.
 pub const SP_TERMINALS: &str = "/sp/terminals";
 /// A merchant's licence, grade and limits.

@@ -24,7 +24,6 @@ use tower::ServiceExt;
 
 mod accounting;
 mod alarms;
-mod catalogue;
 mod changes;
 mod channels;
 mod compliance;
@@ -32,15 +31,19 @@ mod console;
 mod corporate;
 mod forms;
 mod help;
+mod merchants;
 mod navigation;
 mod notations;
 mod opening;
 mod orders;
+mod policies;
 mod security;
 mod shop;
 mod staff;
 mod subscribers;
 mod support;
+mod task_attacks;
+mod tasks;
 mod upp_wallets;
 mod wallet;
 mod webhooks;
@@ -170,6 +173,7 @@ struct PageResponse {
     set_cookies: Vec<String>,
     policy: String,
     cache: String,
+    media_type: String,
 }
 
 impl PageResponse {
@@ -237,6 +241,7 @@ impl Browser<'_> {
             set_cookies,
             policy: header("content-security-policy"),
             cache: header("cache-control"),
+            media_type: header("content-type"),
         }
     }
 

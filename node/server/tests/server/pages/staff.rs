@@ -102,14 +102,16 @@ async fn reviewer_cannot_approve_own_upload() {
     let mut browser = site.browser();
     browser.get("/review").await.assert_error(401, "not_signed_in");
     assert_eq!(sign_in(&mut browser, "hua").await.location, "/overview");
-    let approve = [("decision", "approve")];
-    let refused = browser.submit("/review", &format!("/review/products/{own}/review"), &approve).await;
+    let [own_id, others_id] = [own, others].map(|id| id.to_string());
+    let approve = |id| [("id", id), ("version", "1"), ("back", "/review")];
+    assert!(!browser.get("/review?q=own").await.text.contains("/tasks/approve_product"));
+    let refused = browser.submit("/review", "/tasks/approve_product", &approve(own_id.as_str())).await;
     assert_eq!(refused.status, StatusCode::UNPROCESSABLE_ENTITY, "{}", refused.text);
     refused.assert_error(422, "decided_by_maker");
-    let done = browser.submit("/review", &format!("/review/products/{others}/review"), &approve).await;
-    assert_eq!(done.location, "/review?done=product_approved", "{}", done.text);
+    let done = browser.submit("/review", "/tasks/approve_product", &approve(others_id.as_str())).await;
+    assert_eq!(done.location, "/review?done=approve_product", "{}", done.text);
     browser.assert_contains(&done.location, &["The product was approved."]).await;
-    browser.submit("/review", &format!("/review/products/{others}/publish"), &[]).await;
+    browser.submit("/review", "/tasks/publish_product", &[("id", &others_id)]).await;
     let status = |id| site.node.context.replica.read(|state| state.product(id).unwrap().status.name().to_owned());
     assert_eq!((status(own), status(others)), ("in_review".to_owned(), "published".to_owned()));
     browser.submit("/merchants", "/tasks/suspend_sp", &[("id", &sp.to_string())]).await;
@@ -144,23 +146,24 @@ async fn merchant_sees_only_own_products_and_orders() {
     assert!(orders.split_once("class=\"total\"").unwrap().1.contains('¥'), "{orders}");
     assert!(!orders.contains(&local(1).to_string()), "the buyer's number is masked");
     assert!(!browser.get("/sp/orders?status=refunded").await.text.contains(&id(&first)));
-    assert!(!browser.get("/sp/orders?day=2020-01-01").await.text.contains(&id(&first)));
+    assert!(!browser.get("/sp/orders?to=2020-01-01").await.text.contains(&id(&first)));
     browser.get(&format!("/sp/products/{others}")).await.assert_error(404, "not_found");
     let before = site.node.commands();
     let form = [("title", "mine now"), ("application", "lottery"), ("scope", "local"), ("price", "1.00")];
-    browser.submit("/sp", &format!("/sp/products/{others}"), &form).await.assert_error(404, "not_found");
-    browser.submit("/sp", &format!("/sp/products/{others}/withdraw"), &[]).await.assert_error(404, "not_found");
+    for task in ["change_product", "resubmit_product", "withdraw_product", "delete_product", "approve_product"] {
+        let refused = browser.submit("/sp", &format!("/tasks/{task}"), &[("id", &others.to_string())]).await;
+        assert!(refused.status.is_client_error() && !refused.text.contains("other thing"), "{task}: {}", refused.text);
+    }
     browser.get("/review").await.assert_error(404, "not_found");
-    browser.submit("/sp", &format!("/review/products/{own}/withdraw"), &[]).await.assert_error(404, "not_found");
     assert_eq!(site.node.commands(), before, "nothing moved");
     for path in ["/sp/settlement", "/sp/keys"] {
         assert_eq!(browser.get(path).await.status, StatusCode::OK, "{path}");
     }
-    let uploaded = browser.submit("/sp/upload", "/sp/products", &form).await;
-    assert_eq!(uploaded.location, "/sp/products", "{}", uploaded.text);
+    let uploaded = browser.edit("/tasks/upload_product?back=/sp/products", &form).await;
+    assert_eq!(uploaded.location, "/sp/products?done=upload_product", "{}", uploaded.text);
     assert!(browser.get("/sp/products").await.text.contains("mine now"));
     let wrong = [("title", "x"), ("application", "lottery"), ("scope", "local"), ("price", "free")];
-    assert_eq!(browser.submit("/sp/upload", "/sp/products", &wrong).await.status.as_u16(), 400);
+    assert_eq!(browser.edit("/tasks/upload_product", &wrong).await.status.as_u16(), 400);
 }
 
 #[tokio::test(start_paused = true)]
@@ -176,11 +179,11 @@ async fn review_list_supports_search_and_shows_errors_inline() {
     );
     let found = browser.get("/review?q=TEA+first").await.text;
     assert!(found.contains("herbal tea") && !found.contains("boat trip"), "{found}");
-    let path = format!("/review/products/{tea}/review");
-    let refused = browser.submit("/review", &path, &[("decision", "reject")]).await;
-    assert!(refused.text.contains("herbal tea"), "the page is still there: {}", refused.text);
+    let tea = tea.to_string();
+    let refused = browser.submit("/review", "/tasks/reject_product", &[("id", &tea)]).await;
+    assert!(refused.text.contains("herbal tea"), "the product is named: {}", refused.text);
     refused.assert_error(400, "missing_field");
-    browser.submit("/review", &path, &[("decision", "reject"), ("reason", "no price on the cup")]).await;
+    browser.submit("/review", "/tasks/reject_product", &[("id", &tea), ("reason", "no price on the cup")]).await;
     assert!(browser.get("/review?list=rejected").await.text.contains("no price on the cup"));
     browser.submit("/merchants", "/tasks/suspend_sp", &[("id", &sp.to_string())]).await;
     assert!(browser.get("/review").await.text.contains("Merchant suspended"));
@@ -216,13 +219,17 @@ async fn merchant_refunds_and_exports_own_orders() {
     sign_in(&mut browser, "zhu").await;
     assert!(browser.get("/sp/orders").await.text.contains(&own));
     browser.get(&others).await.assert_error(404, "not_found");
-    let form = [("amount", "0.40"), ("reason", "half a cup")];
-    browser.submit("/sp/upload", &format!("{others}/refund"), &form).await.assert_error(404, "not_found");
-    let refunded = browser.submit(&own, &format!("{own}/refund"), &form).await;
-    assert_eq!(refunded.location, own, "{}", refunded.text);
+    let refund = async |browser: &mut Browser<'_>, path: &str| {
+        let id = path.rsplit('/').next().unwrap();
+        let form = [("id", id), ("back", path), ("amount", "0.40"), ("reason", "half a cup")];
+        browser.submit(&format!("/tasks/refund_order?id={id}"), "/tasks/refund_order", &form).await
+    };
+    assert_eq!(refund(&mut browser, &others).await.status, 404);
+    let refunded = refund(&mut browser, &own).await;
+    assert!(refunded.location.starts_with(&own), "{}", refunded.text);
     let page = browser.get(&own).await.text;
-    assert!(page.contains("¥0.40") && page.contains("value=\"0.60\""), "what is left: {page}");
-    let file = browser.get("/sp/orders.csv?status=partly_refunded").await.text;
+    assert!(page.contains("¥0.40") && page.contains("amount=0.60"), "what is left: {page}");
+    let file = browser.get("/sp/orders?status=refunded&format=csv").await.text;
     let lines: Vec<_> = file.lines().collect();
     assert_eq!(lines.len(), 2, "{file}");
     assert!(lines[1].contains("'=1+1") && lines[1].contains(",0.40,"), "no formula: {file}");
@@ -233,7 +240,7 @@ async fn merchant_refunds_and_exports_own_orders() {
     for path in ["/sp/orders".to_owned(), format!("/sp/orders?q={id}")] {
         assert!(browser.get(&path).await.text.contains(&own), "{path}, once it has left memory");
     }
-    assert_eq!(browser.get("/sp/orders.csv?status=partly_refunded").await.text, file);
+    assert_eq!(browser.get("/sp/orders?status=refunded&format=csv").await.text, file);
     assert!(browser.get(&own).await.text.contains("¥0.40"));
     browser.get(&others).await.assert_error(404, "not_found");
 }
@@ -253,7 +260,7 @@ async fn merchant_submits_an_open_amount_and_finds_its_order_by_reference() {
         ("price", "5.00"),
         ("open_amount", "true"),
     ];
-    assert_eq!(browser.submit("/sp/upload", "/sp/products", &form).await.location, "/sp/products");
+    assert_eq!(browser.edit("/tasks/upload_product", &form).await.status, StatusCode::OK);
     let mut reviewer = site.browser();
     sign_in(&mut reviewer, "hua").await;
     reviewer.assert_contains("/review?q=fare", &["Open amount, at most"]).await;
@@ -279,25 +286,27 @@ async fn merchant_submits_an_open_amount_and_finds_its_order_by_reference() {
     let page = format!("/sp/orders/{id}");
     browser.assert_contains(&format!("/sp/orders?q={REFERENCE}"), &[&page, "¥1.23"]).await;
     browser.assert_contains(&page, &[REFERENCE]).await;
-    assert!(browser.get("/sp/orders.csv").await.text.contains(&format!(",'{REFERENCE}\n")));
+    assert!(browser.get("/sp/orders?format=csv").await.text.contains(&format!(",'{REFERENCE},")));
 }
 
 #[tokio::test(start_paused = true)]
 async fn merchant_adds_and_revokes_keys() {
-    let (site, _) = site().await;
+    let (site, sp) = site().await;
+    let task = format!("/tasks/set_sp_key?id={sp}");
     let mut browser = site.browser();
     sign_in(&mut browser, "zhu").await;
     let public = "26b40b8f93fff3d897112f7ebc582b232dbd72517d082fe83cfb30ddce43d1bb";
     let key = |public| [("key_id", "2026-a"), ("algorithm", "ed25519"), ("public_key", public)];
-    browser.submit("/sp/keys", "/sp/keys", &key("26b4")).await.assert_error(400, "invalid_value");
-    browser.submit("/sp/keys", "/sp/keys", &key(public)).await.assert_error(202, "awaits_approval");
+    browser.edit(&task, &key("26b4")).await.assert_error(400, "invalid_value");
+    let requested = browser.edit(&task, &key(public)).await;
+    browser.assert_contains(&requested.location, &[public]).await;
     let approval_id = site.node.context.replica.read(|state| state.approval_requests().next().unwrap().id);
     let mut checker = site.browser();
     sign_in(&mut checker, "an").await;
     checker
         .submit("/operator/approvals", &format!("/operator/approvals/{approval_id}"), &[("decision", "approve")])
         .await;
-    assert!(browser.get("/sp/keys").await.text.contains("Valid"));
-    assert_eq!(browser.submit("/sp/keys", "/sp/keys/revoke", &[("key_id", "2026-a")]).await.location, "/sp/keys");
+    assert!(browser.get("/sp/keys").await.text.contains(">Valid<"));
+    browser.submit("/sp/keys", "/tasks/revoke_sp_key", &[("id", &sp.to_string()), ("key_id", "2026-a")]).await;
     assert!(browser.get("/sp/keys").await.text.contains("Revoked"));
 }

@@ -65,6 +65,8 @@ enum Block {
     Outcome(ResultBanner, Option<Yuan>, String),
     /// Content of a QR code, and its label for screen readers.
     QrCode(String, &'static str),
+    /// The URL of a picture, and its description.
+    Picture(String, String),
     /// An error code.
     Refusal(String, Option<&'static str>),
     /// Starts a card with this element id.
@@ -210,6 +212,11 @@ impl<'a> PageBuilder<'a> {
     /// Adds a QR code of `content`. `label` is for screen readers.
     pub fn qr_code(&mut self, content: String, label: &'static str) {
         self.blocks.push(Block::QrCode(content, label));
+    }
+
+    /// Adds the picture at `url`, which links to its full size.
+    pub fn picture(&mut self, url: String, description: &str) {
+        self.blocks.push(Block::Picture(url, description.to_owned()));
     }
 
     /// Adds the message for an error code, or `message` in its place.

@@ -2,16 +2,18 @@
 //! pages for applications and products show.
 
 pub use crate::api::merchants::words::WordList;
+use mpss_client::ApplicationResponse;
 use mpss_client::compliance::merchants::{SpProfile, SpStandingResponse};
 use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::{BusinessDay, LogTime, Money, SpId, State};
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
 use mpss_pages::labelled::Labelled;
+use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::per_cent;
 use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
-use mpss_pages::routes::{MERCHANT_REVIEWS, SP_STANDING};
+use mpss_pages::routes::{APPLICATIONS, MERCHANT_REVIEWS, SP_STANDING};
 use mpss_values as values;
 use mpss_values::{DocumentKind, Yuan};
 
@@ -83,6 +85,28 @@ pub fn add_profile(page: &mut PageBuilder<'_>, profile: &SpProfile) {
         (lang.t("预计月交易额", "Expected monthly sales"), sales),
         (lang.t("风险评估", "Risk assessment"), text(profile.risk_assessment.as_deref())),
     ]);
+}
+
+/// Returns the URL of the scan with this digest, of a document of `application`.
+pub fn scan_link(application: &str, sha256: &str) -> String {
+    format!("{APPLICATIONS}/{application}/scan?sha256={sha256}")
+}
+
+/// Adds the documents of an application, with links to their scans.
+pub fn add_documents(page: &mut PageBuilder<'_>, application: &ApplicationResponse) {
+    let lang = page.request.lang;
+    let headings =
+        lang.t(["资质证件", "证件号码", "有效期至", "扫描件"], ["Document", "Number", "Valid until", "Scan"]);
+    page.table(Table::new(headings).with_rows(application.documents.iter().map(|document| {
+        let link = document.sha256.as_ref().map(|sha256| scan_link(&application.application_id, sha256));
+        let caption = if link.is_some() { "" } else { lang.t("未上传", "Not uploaded") };
+        [
+            Cell::text(label(lang, &document.kind)),
+            Cell::text(&*document.number),
+            Cell::nowrap(&*document.valid_until),
+            Cell::text(&*document.file).link_if(link).caption(caption),
+        ]
+    })));
 }
 
 /// Adds a notice if a licence of `sp` has expired or expires soon. Returns `true` if it has added one.

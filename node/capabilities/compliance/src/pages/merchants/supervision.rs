@@ -2,22 +2,26 @@
 
 use mpss_client::compliance::merchants::{self, REVIEW_DAYS_AHEAD, SpRiskTerms, SpSupervisionResponse};
 use mpss_client::{ApplicationResponse, Request};
-use mpss_domain::SpId;
-use mpss_domain::sps::admission::RiskGrade;
 use mpss_domain::staff::Permission;
-use mpss_pages::builder::{Cell, Field, PageBuilder, Table, Tone};
+use mpss_domain::{BusinessDay, SpId};
+use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
 use mpss_pages::labelled::Labelled;
-use mpss_pages::labels::label;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{MERCHANT_REVIEWS, MERCHANTS};
 use mpss_values as values;
 
-use super::{add_licence_notice, add_profile, add_standing, grade, grade_table, term_names, term_values};
+use super::{
+    add_documents, add_licence_notice, add_profile, add_standing, grade, grade_table, term_names, term_values, today,
+};
 use crate::pages::forms;
 use crate::pages::till::terminals;
 
 /// Number of reviews read at once.
 const REVIEWS_MAX: &str = "500";
+/// Number of days for which expiring documents are listed in advance.
+const DOCUMENT_DAYS_AHEAD: u32 = 30;
+/// Maximum number of expiring documents on the page.
+const DOCUMENTS_MAX: usize = 500;
 
 pub(super) async fn due_reviews(request: PageRequest) -> PageResult {
     request.require_staff(Permission::SpReview)?;
@@ -26,7 +30,6 @@ pub(super) async fn due_reviews(request: PageRequest) -> PageResult {
     let mut due = request.or_error_page(request.api().call(call).await)?;
     due.reviews.sort_by_cached_key(|task| task.due_on.clone());
     let (lang, mut page) = (request.lang, PageBuilder::named(&request, MERCHANT_REVIEWS));
-    page.operation_buttons(&["list_due_sp_documents"], &[]);
     let is_enabled = request.policies(|policies| policies.compliance().merchants.reviews.enabled);
     page.hint(&match is_enabled {
         true => lang.t(
@@ -50,6 +53,20 @@ pub(super) async fn due_reviews(request: PageRequest) -> PageResult {
     });
     page.table_or(table, lang.t("暂无待复审的商户。", "No reviews are due."));
     page.next_page(due.next_cursor.as_deref());
+
+    let state = request.or_error_page(request.read(Permission::ApplicationRead).await)?;
+    let today = today(&request);
+    let mut documents: Vec<_> = state.documents_due(BusinessDay(today.0 + DOCUMENT_DAYS_AHEAD)).collect();
+    documents.sort_by_key(|due| due.document.valid_until);
+    let rows = documents.into_iter().take(DOCUMENTS_MAX).map(|due| {
+        [
+            Cell::text(&due.application.name).link(format!("{MERCHANTS}/{}/supervision", due.sp)),
+            Cell::text(values::DocumentKind::from(due.document.kind).label(lang)),
+            Cell::day(due.document.valid_until).highlighted(due.document.valid_until < today),
+        ]
+    });
+    let table = Table::new(lang.t(["商户", "资质证件", "有效期至"], ["Merchant", "Document", "Valid until"]));
+    page.section(lang.t("已过期或即将到期的证照", "Documents that have expired or expire soon"), table.with_rows(rows));
     Ok(page.render(None))
 }
 
@@ -68,8 +85,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     approvals.retain(|approval| forms::needs(approval, Permission::SpGrade) && approval.about.contains(&id));
 
     let lang = request.lang;
-    let title = format!("{} · {}", lang.t("风险管理", "Supervision"), sp.name);
+    let title = format!("{} · {}", lang.t("资质与风险", "Licence and risk"), sp.name);
     let mut page = PageBuilder::new(&request, &title, &format!("{MERCHANTS}/{id}/supervision"));
+    // The first review of a merchant without a grade is the setting of one.
+    if supervision.standing.risk_grade.is_some() {
+        page.operation_buttons(&["record_sp_review"], &[("id", &id)]);
+    }
+    page.operation_buttons(&["set_sp_grade"], &[("id", &id)]);
     if let Some(application) = supervision.application_id.as_deref() {
         page.operation_buttons(&["renew_sp_document"], &[("id", application)]);
     }
@@ -85,13 +107,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     });
     add_history(&mut page, &supervision);
     if let Some(application) = &application {
-        page.heading(lang.t("入网资料", "Application"));
+        page.heading(lang.t("入驻资料", "Application"));
         add_profile(&mut page, &application.profile);
-        let headings =
-            lang.t(["资质证件", "证件号码", "有效期至", "文件"], ["Document", "Number", "Valid until", "File"]);
-        page.table(Table::new(headings).with_rows(application.documents.iter().map(|document| {
-            [label(lang, &document.kind), &*document.number, &*document.valid_until, &*document.file].map(Cell::text)
-        })));
+        add_documents(&mut page, application);
     }
     page.heading(lang.t("终端与收款码", "Tills and signs"));
     terminals::add_table(&mut page, &tills);
@@ -102,34 +120,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     Ok(page.render(None))
 }
 
-/// Adds the dates of the reviews, and the forms that complete the next one.
+/// Adds the dates of the reviews.
 fn add_review(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) {
     let request = page.request;
-    let here = page.layout.here.clone();
-    let standing = &supervision.standing;
     let last = supervision.reviewed_on.as_deref().unwrap_or(request.t("尚未复审", "Not reviewed yet"));
     page.facts(vec![
         (request.t("上次复审", "Last review"), Cell::text(last)),
         (request.t("下次复审期限", "Next review due"), Cell::maybe(supervision.review_due_on.as_ref())),
     ]);
-    let action = |operation: &str| request.row_action(operation, &here, &[("id", standing.sp_id.as_str())]);
-    let current = standing.risk_grade;
-    // The first review of a merchant without a grade is the setting of one.
-    if let Some(form) = action("record_sp_review").filter(|_| current.is_some()) {
-        let label =
-            request.t("复审结论（等级不变，商户不可见）", "Finding (the grade stays; hidden from the merchant)");
-        let finding = Field::input("finding", label, "maxlength=1000").required();
-        page.form(form.field(finding).vertical().button(request.t("登记复审", "Record review")));
-    }
-    if let Some(form) = action("set_sp_grade") {
-        let ungraded = current.is_none().then(|| ("", request.t("未评定", "Not graded").to_owned()));
-        let grades = RiskGrade::ALL.map(RiskGrade::name).map(|name| (name, name.to_uppercase()));
-        let options = ungraded.into_iter().chain(grades);
-        let choice = Field::select("risk_grade", request.t("调整等级为", "Change the grade to"), options);
-        let reason = Field::text("reason", request.t("调整原因（商户不可见）", "Reason (hidden from the merchant)"));
-        let form = form.field(choice.value(current.as_ref().map_or("", values::RiskGrade::name)).required());
-        page.form(form.field(reason.required()).vertical().quiet(request.t("提交复核", "Request approval")));
-    }
 }
 
 /// Adds the terms that the grade proposes beside those of the agreement, and a link that adopts them.
@@ -147,20 +145,15 @@ fn add_terms(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) {
         table.row([Cell::text(name), agreed, proposed.highlighted(is_new)]);
     }
     page.table(table);
-    let Some(terms) = proposed.filter(|_| differs) else { return };
+    if !differs {
+        return;
+    }
     page.hint(lang.t(
         "建议条款须由财务或运维写入协议，经复核后生效。",
         "The proposal applies only once finance or an operator has put it in the agreement, with approval.",
     ));
     let counterparty = format!("sp:{}", supervision.standing.sp_id);
-    let [ppm, days, delay] =
-        [terms.reserve_ppm.to_string(), terms.reserve_days.to_string(), terms.delay_days.to_string()];
-    let values = [
-        ("counterparty", counterparty.as_str()),
-        ("settle.reserve_ppm", ppm.as_str()),
-        ("settle.reserve_days", days.as_str()),
-        ("settle.delay_days", delay.as_str()),
-    ];
+    let values = [("counterparty", counterparty.as_str())];
     if let Some((_, link)) = request.operation_link("set_agreement", &page.layout.here, &values) {
         page.links(vec![Cell::text(lang.t("按建议修改协议", "Put the proposal in the agreement")).link(link)]);
     }

@@ -115,7 +115,10 @@ async fn render_list(request: &PageRequest, problem: Option<&ApiProblem>) -> Pag
         "A till or a sign sells a pay-per-use product, which must be on sale. With an open amount, a sale takes any amount up to its price; otherwise it takes the price.",
     ));
     if rows.is_empty() {
-        page.links(vec![Cell::text(lang.t("先添加商品", "Add a product first")).link("/sp/upload")]);
+        page.links(vec![
+            Cell::text(lang.t("先添加商品", "Add a product first"))
+                .link("/tasks/upload_product?application=pay_per_use&back=/sp/terminals"),
+        ]);
         return Ok(page.render(problem));
     }
     let options = |for_visitors: bool| {

@@ -90,7 +90,7 @@ pub(crate) struct CheckTicketResponse {
 /// Validate a ticket at a gate (检票).
 ///
 /// A ticket admits one holder, once. A retry with the same idempotency key succeeds again; any other request is refused
-/// with the time of the first check (`checked_at`).
+/// with the time of the first check (`checked_at`). Without `sp_id` or `product_id`, the ticket of any SP is accepted.
 #[utoipa::path(
     post, path = "/v1/tickets/check", tag = "orders", operation_id = "check_ticket",
     request_body = CheckTicketRequest<'_>,
@@ -99,6 +99,8 @@ pub(crate) struct CheckTicketResponse {
 pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let key = call.key()?;
     let input: CheckTicketRequest<'_> = call.json()?;
+    let sp = field::optional("sp_id", &input.sp_id)?;
+    let product = field::optional("product_id", &input.product_id)?;
     // Only the province that sold the ticket can verify its signature.
     let unsigned = || Problem::refused(Refusal::TicketNotFound);
     let code = field::ungrouped(input.code.as_str());
@@ -108,6 +110,18 @@ pub(crate) async fn check(State(api): State<ApiState>, call: ApiRequest) -> Hand
         return api.forward(&call, owner).await;
     }
     let ticket = ticket_signer(&api)?.read(&code).ok_or_else(unsigned)?;
+    if sp.is_some() || product.is_some() {
+        // An order never changes its SP or its product, so the command need not check them again.
+        let is_for_this_gate = |state: &ProvinceState| {
+            state.order(ticket.order).is_some_and(|order| {
+                sp.is_none_or(|sp| sp == order.sp) && product.is_none_or(|product| product == order.product.id)
+            })
+        };
+        let read = Box::pin(api.context.replica.read_linearizable_with_cold(ticket.order, is_for_this_gate));
+        if !read.await.map_err(RequestError::from)? {
+            return Err(unsigned());
+        }
+    }
     let id = call.request_id(key, &input);
     let command = Command::CheckTicket(command::CheckTicket { ticket, gate: id.key });
     let reply = api.propose(CallerRequest::new(call.caller.clone(), id).about(named.bits()), command).await?;

@@ -5,13 +5,19 @@ use super::*;
 /// An account number of which no part occurs in other data.
 const ACCOUNT: &str = "4402739160058812";
 
+const SCAN: &[u8] = b"%PDF-1.7 licence";
+
+fn scan_digest() -> String {
+    hex::encode(<sha2::Sha256 as sha2::Digest>::digest(SCAN))
+}
+
 fn application() -> Value {
     json!({
         "name": "Pearl River Lottery", "webhook_url": "http://sp.example/", "contact_name": "李雷",
         "contact_phone": "020-87654321", "settlement_bank": "中国工商银行", "settlement_account": ACCOUNT, "documents": [
             {"kind": "trade_permit", "number": "B-1", "file": "permit.pdf", "valid_until": "2099-01-31"},
             {"kind": "business_licence", "number": "A-1", "file": "licence.pdf", "valid_until": "2099-12-31",
-             "sha256": "ab".repeat(32)},
+             "sha256": scan_digest()},
         ],
     })
 }
@@ -19,6 +25,13 @@ fn application() -> Value {
 #[tokio::test(start_paused = true)]
 async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     let api = TestApi::open().await;
+    api.post("/v1/sp-applications", "early", application()).await.problem(422, "scan_not_uploaded");
+    let upload = |file: &[u8]| {
+        let request = TestRequest::post("/v1/sp-documents/scans?name=licence.pdf", "scan", &Value::Null);
+        request.header("content-type", "application/octet-stream").body(file)
+    };
+    api.execute(upload(b"1,sale")).await.problem(415, "scan_unsupported");
+    assert_eq!(api.execute(upload(SCAN)).await.is(200).json()["sha256"], scan_digest());
     let requested = api.post("/v1/sp-applications", "request-1", application()).await.is(201);
     let again = api.post("/v1/sp-applications", "request-1", application()).await.is(201);
     assert_eq!((again.header("idempotent-replayed"), &again.bytes), (Some("true"), &requested.bytes));
@@ -26,6 +39,8 @@ async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     other["settlement_account"] = json!("4402739160058813");
     api.post("/v1/sp-applications", "request-1", other).await.problem(422, "duplicate_request");
     let path = requested.header("location").unwrap().to_owned();
+    assert_eq!(&api.get(&format!("{path}/scans/{}", scan_digest())).await.is(200).bytes[..], SCAN);
+    api.get(&format!("{path}/scans/{}", "ab".repeat(32))).await.is(404);
     let shown = api.get(&path).await.is(200);
     assert!(!String::from_utf8_lossy(&shown.bytes).contains(ACCOUNT));
     let for_checker = api.execute(TestRequest::get(&path).token("dev-reviewer-2")).await.is(200).json();
@@ -92,7 +107,7 @@ async fn sp_is_admitted_by_a_checker_and_its_account_number_stays_hidden() {
     let licence = json!({"document": application()["documents"][1]});
     api.post_as("dev-reviewer", &format!("{path}/documents"), "r4", licence).await.is(202);
     let queue = api.execute(TestRequest::get("/v1/approvals").token("dev-reviewer-2")).await.is(200).json();
-    for (field, after) in [("document_number", "A-1".to_owned()), ("sha256", "ab".repeat(32))] {
+    for (field, after) in [("document_number", "A-1".to_owned()), ("sha256", scan_digest())] {
         let change = json!({"field": field, "before": "", "after": after});
         assert!(queue[0]["changes"].as_array().unwrap().contains(&change), "{queue}");
     }

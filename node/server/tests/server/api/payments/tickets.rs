@@ -120,3 +120,16 @@ async fn gate_that_checks_valid_tickets_exceeds_its_daily_changes() {
         execute(&gate, check.anonymous()).await.is(200);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn gate_of_another_merchant_or_product_leaves_the_ticket_unused() {
+    let api = TestApi::open().await;
+    api.account(1, 10).await;
+    let order = api.tickets(1).await;
+    let code = &api.shown(&order).await[0]["code"];
+    for (field, id) in [("sp_id", "S20260101120000000-44-00001"), ("product_id", "G20260101120000000-44-00001")] {
+        api.post("/v1/tickets/check", field, json!({ "code": code, field: id })).await.problem(422, "ticket_not_found");
+    }
+    let sp = api.node.context.replica.read(|state| state.order(order.parse().unwrap()).unwrap().sp.to_string());
+    api.post("/v1/tickets/check", "own", json!({ "code": code, "sp_id": sp })).await.is(200);
+}

@@ -36,34 +36,21 @@ async fn profile_goes_from_the_form_to_the_reviewer_and_the_merchant_sees_its_li
     let site = Site::open().await;
     apply_policy(&site, "merchants.limits.enabled=true merchants.licences.enabled=true").await;
     let until = site.node.context.replica.read(|state| BusinessDay(state.now().business_day().0 + 10));
-    let documents = format!(r#"[{{"kind":"business_licence","number":"A-1","file":"a.pdf","valid_until":"{until}"}}]"#);
-    let form = [
-        ("name", "Corner Shop"),
-        ("webhook_url", "http://sp.example/"),
-        ("contact_name", "Li Lei"),
-        ("contact_phone", "020-87654321"),
-        ("settlement_bank", "ICBC"),
-        ("settlement_account", "4402739160058812"),
-        ("documents", documents.as_str()),
-        ("profile.credit_code", "91350100M000100Y43"),
-        ("profile.expected_monthly_sales", "300000.00"),
-        ("profile.risk_assessment", "premises visited"),
-    ];
-    let (mut clerk, link) = (site.staff_user("wei").await, "/operations/request_sp_admission");
-    let blank = clerk.assert_contains(link, &["name=\"profile.trade\""]).await;
-    assert!(form.iter().all(|(name, _)| blank.contains(&format!("name=\"{name}\""))), "{blank}");
-    let entered = clerk.edit(link, &form).await;
-    assert_eq!(entered.status, StatusCode::OK, "{}", entered.text);
+    let last_day = until.to_string();
+    let form = crate::pages::merchants::application(&last_day);
+    let entered = site.staff_user("wei").await.edit("/tasks/request_sp_admission", &form).await;
 
     let mut reviewer = site.staff_user("hua").await;
-    let profile = ["91350100M000100Y43", "¥300,000.00", "premises visited", "Not stated", "¥200,000.00", "T+7"];
-    reviewer.assert_contains("/review/applications", &profile).await;
+    let profile = ["91350100M000100Y43", "¥300,000.00", "premises visited"];
+    reviewer.assert_contains(&entered.location, &profile).await;
     let id = site.node.context.replica.read(|state| state.sp_applications().next().unwrap().id);
-    let decision = [("decision", "approve"), ("risk_grade", "b")];
-    reviewer.submit("/review/applications", &format!("/review/applications/{id}/review"), &decision).await;
+    let approval = format!("/tasks/approve_sp_application?id={id}");
+    reviewer.assert_contains(&approval, &["¥200,000.00", "T+7"]).await;
+    reviewer.edit(&approval, &[("risk_grade", "b")]).await;
+    reviewer.assert_contains("/merchants/reviews", &["Corner Shop", &last_day]).await;
     let sp = site.node.context.replica.read(|state| state.sps().find(|sp| sp.name == "Corner Shop").unwrap().id);
     let page = reviewer.assert_contains(&format!("/merchants/{sp}/supervision"), &profile).await;
-    assert!(page.contains(&format!("/operations/renew_sp_document?id={id}")), "{page}");
+    assert!(page.contains(&format!("/tasks/renew_sp_document?id={id}")), "{page}");
 
     add_sp_user(&site.node.context, sp).await.unwrap();
     let (mut merchant, notice) = (site.staff_user("zhu").await, format!("Business licence: valid until {until}"));
@@ -84,9 +71,10 @@ async fn flagged_product_shows_its_word_to_staff_only_and_can_be_approved() {
     let word = "<mark>枪支</mark>";
     reviewer.assert_contains("/review", &[word, "herbal tea", "Flagged <small>1<"]).await;
     reviewer.assert_contains(&format!("/merchants/products/{flagged}"), &[word]).await;
-    let form = [("decision", "approve"), ("list", "flagged")];
-    let done = reviewer.submit(list, &format!("/review/products/{flagged}/review"), &form).await.location;
-    assert_eq!(done, format!("{list}&done=product_approved"));
+    let id = flagged.to_string();
+    let form = [("id", id.as_str()), ("version", "1"), ("back", list)];
+    let done = reviewer.submit(list, "/tasks/approve_product", &form).await.location;
+    assert_eq!(done, format!("{list}&done=approve_product"));
     assert!(!reviewer.assert_contains(&done, &[word, "Publish"]).await.contains("herbal tea"));
     assert!(!site.staff_user("zhu").await.assert_contains("/sp/products", &["仿真枪"]).await.contains("枪支"));
 }
@@ -101,31 +89,31 @@ async fn due_review_is_a_task_until_it_is_done_and_the_grade_proposes_terms() {
     apply_policy(&site, "merchants.reviews.enabled=true").await;
     reviewer.assert_contains("/overview", &[task]).await;
     reviewer.assert_contains("/merchants/reviews", &[&page, "Not graded"]).await;
-    assert!(!reviewer.assert_contains(&page, &["/operations/set_sp_grade"]).await.contains("Record review"));
+    assert!(!reviewer.assert_contains(&page, &["/tasks/set_sp_grade"]).await.contains("record_sp_review"));
 
     let form = [("id", id.as_str()), ("risk_grade", "c"), ("reason", "many refunds")];
-    let requested = reviewer.submit(&page, "/operations/set_sp_grade", &form).await;
+    let requested = reviewer.submit(&page, "/tasks/set_sp_grade", &form).await;
     assert!(requested.location.starts_with("/operator/approvals?id="), "{}", requested.text);
     refill_rate_limits().await;
-    reviewer.assert_contains(&page, &["Pending requests", "Awaits a checker", ">Not graded</option>"]).await;
+    reviewer.assert_contains(&page, &["Pending requests", "Awaits a checker", ">Not graded<"]).await;
     site.staff_user("lin").await.approve(&site.pending_requests()[0]).await;
     refill_rate_limits().await;
-    let graded = reviewer.assert_contains(&page, &["<option value=\"c\" selected>"]).await;
+    let graded = reviewer.assert_contains(&page, &["<b>C</b>"]).await;
     assert!(!graded.contains("Awaits a checker"), "{graded}");
     refill_rate_limits().await;
     reviewer.assert_contains("/merchants/reviews", &["No reviews are due"]).await;
     assert!(!reviewer.assert_contains("/overview", &[]).await.contains(task));
     let form = [("id", id.as_str()), ("back", page.as_str()), ("finding", "stock checked")];
-    let done = reviewer.submit(&page, "/operations/record_sp_review", &form).await.location;
+    let done = reviewer.submit(&page, "/tasks/record_sp_review", &form).await.location;
     let expected = ["The review was recorded", "stock checked", "many refunds", "<mark>10%</mark>", "<mark>T+7</mark>"];
-    assert!(!reviewer.assert_contains(&done, &expected).await.contains("/operations/set_agreement"));
+    assert!(!reviewer.assert_contains(&done, &expected).await.contains("/tasks/set_agreement"));
 
     let mut finance = site.staff_user("cai").await;
-    let shown = finance.assert_contains(&page, &["/operations/set_agreement?"]).await;
-    assert!(!shown.contains("/operations/set_sp_grade"), "{shown}");
-    let query = shown.split_once("/operations/set_agreement?").unwrap().1.split_once('"').unwrap().0;
-    let proposal = ["name=\"settle.reserve_ppm\" value=\"100000\"", "name=\"settle.delay_days\" value=\"7\""];
-    finance.assert_contains(&format!("/operations/set_agreement?{}", query.replace("&#38;", "&")), &proposal).await;
+    let shown = finance.assert_contains(&page, &["/tasks/set_agreement?"]).await;
+    assert!(!shown.contains("/tasks/set_sp_grade"), "{shown}");
+    let query = shown.split_once("/tasks/set_agreement?").unwrap().1.split_once('"').unwrap().0;
+    let proposal = ["proposes a reserve of 10% for 90 days, and settlement at T+7"];
+    finance.assert_contains(&format!("/tasks/set_agreement?{}", query.replace("&#38;", "&")), &proposal).await;
     for name in ["zhu", "mei"] {
         site.staff_user(name).await.get(&page).await.assert_error(404, "not_found");
     }

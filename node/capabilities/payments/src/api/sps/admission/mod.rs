@@ -3,7 +3,7 @@
 
 use axum::extract::State;
 use mpss_api::access::{Route, route};
-use mpss_api::admission::{document_response, encrypt_account, validate_document};
+use mpss_api::admission::{document_response, encrypt_account};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::errors::unexpected;
@@ -13,7 +13,7 @@ use mpss_compliance::api::merchants::profile;
 use mpss_core::request_error::RequestError;
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::sps::admission::review::RequestAdmission;
-use mpss_domain::sps::admission::{AdmissionStatus, Contact, SpApplication};
+use mpss_domain::sps::admission::{AdmissionStatus, Contact, DOCUMENTS_MAX, SpApplication};
 use mpss_domain::staff::{Name, Permission, Principal};
 use mpss_domain::{Command, Outcome, ProvinceId, Refusal, SpApplicationId};
 use mpss_http::validation::field;
@@ -153,10 +153,16 @@ pub(crate) async fn submit(State(api): State<ApiState>, call: ApiRequest) -> Han
         phone: text::code("contact_phone", input.contact_phone.as_str())?,
     };
     let profile = profile::validate(&input.profile)?;
-    let documents = input.documents.iter().map(validate_document).collect::<Result<Vec<_>, _>>()?;
     let bank = text::text("settlement_bank", input.settlement_bank.as_str(), text::NAME_CHARS_MAX)?;
     let account = field::bank_account("settlement_account", input.settlement_account.reveal())?;
     let account = account.as_str();
+    if input.documents.len() > DOCUMENTS_MAX {
+        return Err(Problem::refused(Refusal::DocumentsIncomplete));
+    }
+    let mut documents = Vec::new();
+    for document in &input.documents {
+        documents.push(documents::with_scan(&api, document).await?);
+    }
     // The request id covers a keyed digest, because the account number must not be stored in plaintext.
     let content = api.card_cipher()?.digest([name.as_str(), account]);
     let account = encrypt_account(&api, &name, bank, account)?;
