@@ -4,7 +4,7 @@ use mpss_mutants::{Mutant, is_planted};
 
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, write};
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::fees::{AppliedFee, FeePlan, RefundFee, part_of};
+use crate::accounting::fees::{AppliedFee, FeePlan, FeeRule, RefundFee, part_of};
 use crate::accounting::posting;
 use crate::base::ids::{AnyId, OrderId, SpId};
 use crate::base::money::Money;
@@ -40,6 +40,24 @@ impl State {
         let fees = &self.compliance.policy.disclosures.fees;
         let rules = Application::ALL.into_iter().map(|application| fees.rule(application)).collect::<Option<_>>()?;
         Some(FeePlan { sp, valid_from: self.open_day(), refund_fee: fees.refund_fee(), rules, shares: Vec::new() })
+    }
+
+    /// Returns the fees that apply to an SP on `day`, as a plan that begins then: its own plan, else the standard fees,
+    /// else none. The standard fee that most applications share becomes the general rule.
+    #[must_use]
+    pub fn fee_plan_draft(&self, sp: SpId, day: BusinessDay) -> FeePlan {
+        let standard = || {
+            let mut plan = self.standard_fee_plan(sp)?;
+            let general = |rule: &FeeRule| FeeRule { application: None, ..rule.clone() };
+            let uses = |fee: &FeeRule| plan.rules.iter().filter(|rule| general(rule) == *fee).count();
+            let commonest = plan.rules.iter().rev().map(general).max_by_key(uses)?;
+            plan.rules.retain(|rule| general(rule) != commonest);
+            plan.rules.insert(0, commonest);
+            Some(plan)
+        };
+        let none =
+            || FeePlan { sp, valid_from: day, refund_fee: RefundFee::Returned, rules: Vec::new(), shares: Vec::new() };
+        FeePlan { valid_from: day, ..self.fee_plan_on(sp, day).cloned().or_else(standard).unwrap_or_else(none) }
     }
 
     /// Returns the fee charged when an order was delivered, in fen.
@@ -173,7 +191,9 @@ fn write_entry(state: &State, order: &Order, sp: SpId, kind: ClearingKind, id: A
 impl StaffCommand for FeePlan {
     fn case(&self, state: &State) -> Case {
         // The latest plan may start later, and a comparison with it would hide what changes on the first day.
-        let current = state.fee_plan_on(self.sp, self.valid_from).map(Self::to_json);
-        Case::new(Permission::AgreementSet, self.sp).before(current).after(self.to_json())
+        let mut current = state.fee_plan_draft(self.sp, self.valid_from).to_terms_json();
+        current["valid_from"] =
+            state.fee_plan_on(self.sp, self.valid_from).map(|own| own.valid_from.to_string()).into();
+        Case::new(Permission::AgreementSet, self.sp).before(current).after(self.to_terms_json())
     }
 }

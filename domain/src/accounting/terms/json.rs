@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::accounting::fees::channel::{ChannelFees, Tariff};
-use crate::accounting::fees::{FeePlan, FeeRule};
+use crate::accounting::fees::{FeePlan, FeeRule, Tier};
 use crate::accounting::terms::{AccountingPolicy, Agreement, CustodyAccount, Period};
 use crate::base::money::Money;
 use crate::base::time::BusinessDay;
@@ -25,6 +25,18 @@ fn channel_fees(plan: &ChannelFees) -> Value {
     all["tolerance_fen"] = plan.tolerance.as_fen().into();
     all["itemized"] = plan.itemized.into();
     all
+}
+
+fn fee_rule(rule: &FeeRule) -> Value {
+    let some = |amount: Money| amount.is_positive().then_some(amount.as_fen());
+    let tier = |tier: &Tier| without_nulls(json!({ "upto_fen": tier.upto.map(Money::as_fen), "ppm": tier.ppm }));
+    let tiers: Vec<_> = rule.tiers.iter().map(tier).collect();
+    without_nulls(json!({
+        "product_id": rule.product.map(|id| id.to_string()), "application": rule.application.map(|application| application.name()),
+        "ppm": (rule.ppm > 0).then_some(rule.ppm), "tiers": (!tiers.is_empty()).then_some(tiers),
+        "fixed_fen": some(rule.fixed), "min_fen": some(rule.min), "max_fen": rule.max.map(Money::as_fen),
+        "refund_fee": rule.refund_fee.map(|fee| fee.name()),
+    }))
 }
 
 impl Agreement {
@@ -78,25 +90,35 @@ impl AccountingPolicy {
 }
 
 impl FeePlan {
+    /// Returns the plan as its maker and its checker see it: the rule for all sales as `general`, with a rate of zero
+    /// if there is none, and the other rules as `exceptions`.
+    #[must_use]
+    pub fn to_terms_json(&self) -> Value {
+        let is_general = |rule: &&FeeRule| rule.product.is_none() && rule.application.is_none();
+        let general = self.rules.iter().find(is_general).cloned().unwrap_or_default();
+        let refund_fee = general.refund_fee.unwrap_or(self.refund_fee);
+        let rule = |rule: &FeeRule| {
+            let own = Some(rule.refund_fee.unwrap_or(self.refund_fee));
+            let own = own.filter(|own| *own != refund_fee && !is_general(&rule));
+            let mut fields = fee_rule(&FeeRule { refund_fee: own, ..rule.clone() });
+            if rule.tiers.is_empty() {
+                fields["ppm"] = rule.ppm.into();
+            }
+            fields
+        };
+        let exceptions: Vec<_> = self.rules.iter().filter(|rule| !is_general(rule)).map(rule).collect();
+        json!({
+            "valid_from": self.valid_from.to_string(), "refund_fee": refund_fee.name(), "general": rule(&general),
+            "exceptions": exceptions, "shares": self.to_json()["shares"],
+        })
+    }
+
     /// Returns the plan as JSON (accounting 5.1).
     #[must_use]
     pub fn to_json(&self) -> Value {
-        let some = |amount: Money| amount.is_positive().then_some(amount.as_fen());
-        let rule = |rule: &FeeRule| {
-            let tiers = rule
-                .tiers
-                .iter()
-                .map(|tier| without_nulls(json!({ "upto_fen": tier.upto.map(Money::as_fen), "ppm": tier.ppm })));
-            without_nulls(json!({
-                "product_id": rule.product.map(|id| id.to_string()), "application": rule.application.map(|application| application.name()),
-                "ppm": (rule.ppm > 0).then_some(rule.ppm), "tiers": (!rule.tiers.is_empty()).then(|| tiers.collect::<Vec<_>>()),
-                "fixed_fen": some(rule.fixed), "min_fen": some(rule.min), "max_fen": rule.max.map(Money::as_fen),
-                "refund_fee": rule.refund_fee.map(|fee| fee.name()),
-            }))
-        };
         json!({
             "sp_id": self.sp.to_string(), "valid_from": self.valid_from.to_string(), "refund_fee": self.refund_fee.name(),
-            "rules": self.rules.iter().map(rule).collect::<Vec<_>>(),
+            "rules": self.rules.iter().map(fee_rule).collect::<Vec<_>>(),
             "shares": self.shares.iter().map(|(sp, ppm)| json!({ "sp_id": sp.to_string(), "ppm": ppm })).collect::<Vec<_>>(),
         })
     }

@@ -120,7 +120,7 @@ pub struct Agreement {
 }
 
 impl Agreement {
-    /// Returns the default terms, which supply the fields that a new agreement omits.
+    /// Returns the terms that apply to a counterparty without an agreement, from which a first agreement starts.
     ///
     /// # Panics
     /// Never: `canonical` is a valid layout name.

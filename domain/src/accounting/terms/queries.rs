@@ -43,6 +43,20 @@ impl State {
             .map_or_else(|| Cow::Owned(Agreement::default_for(with.clone(), day)), Cow::Borrowed)
     }
 
+    /// Returns the terms from which a new version of an agreement starts if it applies from `day`. These are the terms
+    /// in effect on that day, or today if it is past, including those of the counterparty's class.
+    #[must_use]
+    pub fn agreement_draft(&self, with: &Counterparty, day: BusinessDay) -> Agreement {
+        let versions = self.agreement_versions(with);
+        let current = self.agreement_on(with, day.max(self.open_day())).or(versions.last());
+        Agreement {
+            counterparty: with.clone(),
+            version: versions.last().map_or(0, |last| last.version) + 1,
+            valid_from: day,
+            ..current.cloned().unwrap_or_else(|| Agreement::default_for(with.clone(), day))
+        }
+    }
+
     /// Returns the source of each version of a layout set through the API, from version 1. Empty for a built-in layout.
     #[must_use]
     pub fn layout_versions(&self, name: LayoutName) -> &[String] {

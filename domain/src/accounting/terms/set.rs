@@ -1,8 +1,10 @@
 //! Commands that change terms. The permission table enforces maker-checker approval for each of them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use crate::accounting::reconciliation::import;
 use crate::accounting::terms::{AccountingPolicy, Agreement, LAYOUT_BYTES_MAX};
@@ -93,9 +95,42 @@ impl StaffCommand for AccountingPolicy {
 
 impl StaffCommand for Agreement {
     fn case(&self, state: &State) -> Case {
-        // Terms that start before the latest version replace other terms too, so the checker sees all of them.
-        let latest = state.agreement_versions(&self.counterparty).last();
-        let current = latest.filter(|last| last.valid_from <= self.valid_from).map(Self::to_json);
-        Case::new(Permission::AgreementSet, &self.counterparty).before(current).after(self.to_json())
+        let party = &self.counterparty;
+        let case = Case::new(Permission::AgreementSet, party).undoes(state.agreement_versions(party).len());
+        let after = terms_json(self);
+        let Some(current) = state.agreement_on(party, self.valid_from.max(state.open_day())) else {
+            return case.after(after);
+        };
+        // The new version also replaces the terms of past days, and those scheduled for later. The checker sees every
+        // term that changes on any day.
+        let own = state.agreement_versions(party);
+        let class = party.class().map_or(&[][..], |class| state.agreement_versions(&class));
+        let starts = own.iter().chain(class).map(|terms| terms.valid_from.max(self.valid_from));
+        let replaced = starts.collect::<BTreeSet<_>>().into_iter().filter_map(|day| state.agreement_on(party, day));
+        let mut before = terms_json(current);
+        for terms in replaced {
+            add_differences(&mut before, &terms_json(terms), &after);
+        }
+        case.before(before).after(after)
+    }
+}
+
+/// Returns an agreement without the fields that only identify it.
+fn terms_json(agreement: &Agreement) -> Value {
+    let mut terms = agreement.to_json();
+    if let Some(fields) = terms.as_object_mut() {
+        fields.retain(|name, _| name != "counterparty" && name != "version");
+    }
+    terms
+}
+
+/// Copies into `before` the values of `other` for the terms in which `before` does not differ from `after`.
+fn add_differences(before: &mut Value, other: &Value, after: &Value) {
+    if before == after {
+        other.clone_into(before);
+    } else if let (Value::Object(fields), Value::Object(_), Value::Object(_)) = (before, other, after) {
+        for (name, value) in fields {
+            add_differences(value, &other[name], &after[name]);
+        }
     }
 }

@@ -8,10 +8,11 @@ use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_api::cursor;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::accounting::fees::channel::ChannelFees;
 use mpss_domain::accounting::terms::{Agreement, Period, SettleTerms};
 use mpss_domain::{BusinessDay, Command, Refusal, State as ProvinceState};
 use mpss_http::approval::OperationResult;
-use mpss_http::validation::{field, text};
+use mpss_http::validation::field;
 use mpss_http::{Problem, response};
 use mpss_values as values;
 use mpss_values::{Day, DifferenceClass, Fen, Input, SettlementPeriod};
@@ -35,6 +36,13 @@ pub(super) fn routes() -> Vec<Route> {
 /// 2020-01-01: a first agreement also covers the files of past days.
 const LONG_AGO: BusinessDay = BusinessDay(18_262);
 
+/// Returns the day from which a change of the agreement with `party` applies by default.
+fn first_day(state: &ProvinceState, party: &Counterparty) -> BusinessDay {
+    let has_terms =
+        state.agreement_on(party, state.open_day()).is_some() || !state.agreement_versions(party).is_empty();
+    if has_terms { state.open_day() } else { LONG_AGO }
+}
+
 /// The counterparty that a path names.
 #[derive(IntoParams)]
 #[into_params(parameter_in = Path)]
@@ -51,17 +59,21 @@ impl CounterpartyPath {
     }
 }
 
-/// The agreement with a counterparty. Omitted fields get the defaults for that counterparty.
+/// The agreement with a counterparty. An omitted field keeps the value in force, which may be that of `sp:*` or
+/// `agent:*`.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = Agreement, example = json!({"authority": "theirs", "their_cut": "23:00", "settle": {"delay_days": 1}}))]
 struct AgreementJson {
     /// The counterparty; must match the path.
     counterparty: Option<String>,
+    /// In responses only: the class whose terms apply, if the counterparty has no agreement of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    inherited_from: Option<String>,
     /// Version, which must increase with each change. Defaults to the next.
     #[schema(minimum = 0)]
     version: Option<u64>,
-    /// First day to which it applies. Defaults to today; a first version applies to all days by default.
+    /// First day to which it applies. Defaults to today, or to all days if no agreement applies yet.
     valid_from: Option<Input<Day>>,
     /// The side whose books prevail.
     authority: Option<Input<values::Authority>>,
@@ -80,8 +92,10 @@ struct AgreementJson {
     wait_files: Option<u8>,
     /// Amounts that differ by no more than this are matched.
     tolerance_fen: Option<Fen>,
-    /// The fee plan of a channel. Without one, the fees in its files are accepted unchecked.
-    channel_fees: Option<ChannelFeesJson>,
+    /// The fee plan of a channel. Without one, the fees in its files are accepted unchecked; null removes it.
+    #[serde(default, deserialize_with = "mpss_client::present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<ChannelFeesJson>)]
+    channel_fees: Option<Option<ChannelFeesJson>>,
     /// Nothing is posted if a file has over 100 lines and more than this share differs; 0 to 1000000.
     #[schema(minimum = 0, maximum = 1000000)]
     differences_max_ppm: Option<u32>,
@@ -94,7 +108,9 @@ struct AgreementJson {
     /// Amount at or above which an adjustment or a settlement needs approval, in fen.
     approval_from_fen: Option<Fen>,
     /// The exposure limit of a merchant, an agent or a province, in fen; null for that of the accounting policy.
-    exposure_limit_fen: Option<Fen>,
+    #[serde(default, deserialize_with = "mpss_client::present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Fen>)]
+    exposure_limit_fen: Option<Option<Fen>>,
     /// Largest item that is written off automatically, in fen.
     write_off_auto_fen: Option<Fen>,
     /// Days after which an item in suspense raises an alarm, 0 to 65535.
@@ -123,7 +139,8 @@ struct AgreementJson {
 struct SettlementTermsJson {
     /// How often a counterparty is settled.
     period: Option<Input<SettlementPeriod>>,
-    /// Last day of a period, as a day of the week (Monday is 1) or of the month. Defaults to the last.
+    /// Last day of a period, as a day of the week (Monday is 1) or of the month. With another `period`, it
+    /// defaults to the last.
     #[schema(maximum = 31)]
     day: Option<u8>,
     /// False if only staff draw settlements. By default they are drawn after the day-end close.
@@ -146,13 +163,9 @@ struct SettlementTermsJson {
 impl AgreementJson {
     fn validate(&self, state: &ProvinceState, counterparty: Counterparty) -> Result<Agreement, Problem> {
         checks::as_in_path("counterparty", self.counterparty.as_deref(), &counterparty)?;
-        let last = state.agreement_versions(&counterparty).last().map(|last| last.version);
-        let mut new = Agreement::default_for(counterparty, if last.is_some() { state.open_day() } else { LONG_AGO });
-        let version = self.version.unwrap_or(last.unwrap_or(0) + 1);
-        new.version = field::within("version", version, 0..=field::NUMBER_MAX)?;
-        if let Some(day) = &self.valid_from {
-            new.valid_from = field::parse("valid_from", day)?;
-        }
+        let valid_from = field::optional("valid_from", &self.valid_from)?;
+        let mut new = state.agreement_draft(&counterparty, valid_from.unwrap_or(first_day(state, &counterparty)));
+        new.version = field::within("version", self.version.unwrap_or(new.version), 0..=field::NUMBER_MAX)?;
         if let Some(value) = &self.authority {
             new.authority = field::parse_as::<values::Authority>("authority", value)?;
         }
@@ -173,27 +186,31 @@ impl AgreementJson {
                 new.auto.push((class, field::parse_as::<values::Resolution>("auto", resolution)?));
             }
         }
-        if let Some(payer) = self.payer.as_deref().filter(|payer| !payer.is_empty()) {
-            new.payer = text::text("payer", payer, text::NAME_CHARS_MAX)?;
+        if let Some(fees) = &self.channel_fees {
+            let current = new.channel_fees.take().unwrap_or_else(|| ChannelFees::of_ppm(0));
+            new.channel_fees = fees.as_ref().map(|fees| fees.validate(current)).transpose()?;
         }
         let new = Agreement {
             wait_files: self.wait_files.unwrap_or(new.wait_files),
             tolerance: self.tolerance_fen.map_or(new.tolerance, Fen::money),
-            channel_fees: self.channel_fees.as_ref().map(ChannelFeesJson::validate).transpose()?,
             differences_max_ppm: self.differences_max_ppm.unwrap_or(new.differences_max_ppm),
             park: self.park.unwrap_or(new.park),
             auto_max: self.auto_max_fen.map_or(new.auto_max, Fen::money),
             approval_from: self.approval_from_fen.map_or(new.approval_from, Fen::money),
             write_off_auto: self.write_off_auto_fen.map_or(new.write_off_auto, Fen::money),
-            exposure_limit: self.exposure_limit_fen.map(Fen::money),
+            exposure_limit: self.exposure_limit_fen.map_or(new.exposure_limit, |limit| limit.map(Fen::money)),
             suspense_days: self.suspense_days.unwrap_or(new.suspense_days),
             pays_late_acceptance: self.pays_late_acceptance.unwrap_or(new.pays_late_acceptance),
+            payer: checks::optional_name("payer", self.payer.as_ref().unwrap_or(&new.payer))?,
             merchant_number: checks::registration_number(
                 "merchant_number",
-                self.merchant_number.as_deref().unwrap_or(""),
+                self.merchant_number.as_ref().unwrap_or(&new.merchant_number),
             )?,
-            invoice_name: checks::optional_name("invoice_name", self.invoice_name.as_deref().unwrap_or(""))?,
-            tax_id: checks::registration_number("tax_id", self.tax_id.as_deref().unwrap_or(""))?,
+            invoice_name: checks::optional_name(
+                "invoice_name",
+                self.invoice_name.as_ref().unwrap_or(&new.invoice_name),
+            )?,
+            tax_id: checks::registration_number("tax_id", self.tax_id.as_ref().unwrap_or(&new.tax_id))?,
             settle: self.settle.as_ref().map_or(Ok(new.settle), |settle| settle.validate(new.settle))?,
             ..new
         };
@@ -202,23 +219,24 @@ impl AgreementJson {
 }
 
 impl SettlementTermsJson {
-    fn validate(&self, defaults: SettleTerms) -> Result<SettleTerms, Problem> {
+    fn validate(&self, current: SettleTerms) -> Result<SettleTerms, Problem> {
         checks::check_valid(self.day.filter(|day| *day > 31).map(|_| "settle.period"))?;
-        let period = match field::optional("settle.period", &self.period)? {
-            None => defaults.period,
-            Some(SettlementPeriod::Daily) => Period::Daily,
-            Some(SettlementPeriod::Weekly) => Period::Weekly(self.day.unwrap_or(7)),
-            Some(SettlementPeriod::Monthly) => Period::Monthly(self.day.unwrap_or(31)),
+        let period = match (field::optional("settle.period", &self.period)?, current.period) {
+            (None | Some(SettlementPeriod::Weekly), Period::Weekly(day)) => Period::Weekly(self.day.unwrap_or(day)),
+            (None | Some(SettlementPeriod::Monthly), Period::Monthly(day)) => Period::Monthly(self.day.unwrap_or(day)),
+            (None | Some(SettlementPeriod::Daily), _) => Period::Daily,
+            (Some(SettlementPeriod::Weekly), _) => Period::Weekly(self.day.unwrap_or(7)),
+            (Some(SettlementPeriod::Monthly), _) => Period::Monthly(self.day.unwrap_or(31)),
         };
         let reserve = self.reserve_ppm.as_ref().map(|rate| rate.ppm("settle.reserve_ppm"));
         Ok(SettleTerms {
             period,
-            automatic: self.automatic.unwrap_or(defaults.automatic),
-            delay_days: self.delay_days.unwrap_or(defaults.delay_days),
-            reserve_ppm: reserve.unwrap_or(Ok(defaults.reserve_ppm))?,
-            reserve_days: self.reserve_days.unwrap_or(defaults.reserve_days),
-            payout_min: self.payout_min_fen.map_or(defaults.payout_min, Fen::money),
-            debt_days: self.debt_days.unwrap_or(defaults.debt_days),
+            automatic: self.automatic.unwrap_or(current.automatic),
+            delay_days: self.delay_days.unwrap_or(current.delay_days),
+            reserve_ppm: reserve.unwrap_or(Ok(current.reserve_ppm))?,
+            reserve_days: self.reserve_days.unwrap_or(current.reserve_days),
+            payout_min: self.payout_min_fen.map_or(current.payout_min, Fen::money),
+            debt_days: self.debt_days.unwrap_or(current.debt_days),
         })
     }
 }
@@ -253,12 +271,18 @@ async fn list(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
 /// Get an agreement.
 #[utoipa::path(
     get, path = "/v1/agreements/{counterparty}", tag = "accounting", operation_id = "get_agreement", params(CounterpartyPath),
-    responses((status = 200, description = "The counterparty's newest approved agreement", body = AgreementJson)),
+    responses((status = 200, description = "The counterparty's newest approved agreement, or else the terms that it inherits", body = AgreementJson)),
 )]
 async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let counterparty = CounterpartyPath::of(&call)?.counterparty;
     let read = |state: &ProvinceState| {
-        state.agreement_versions(&counterparty).last().map(Agreement::to_json).ok_or(Refusal::NoAgreement)
+        if let Some(own) = state.agreement_versions(&counterparty).last() {
+            return Ok(own.to_json());
+        }
+        let class = state.agreement_on(&counterparty, state.open_day()).ok_or(Refusal::NoAgreement)?;
+        let mut terms = state.agreement_draft(&counterparty, state.open_day()).to_json();
+        terms["inherited_from"] = class.counterparty.to_string().into();
+        Ok(terms)
     };
     Terms::Agreement(counterparty.clone()).show(&api, &call, read).await
 }

@@ -12,7 +12,7 @@ use mpss_http::validation::field;
 use mpss_values as values;
 use mpss_values::{Day, Fen, Input, ProductId};
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 use super::Terms;
@@ -26,7 +26,8 @@ pub(super) fn routes() -> Vec<Route> {
     ]
 }
 
-/// An SP's fees and revenue shares.
+/// An SP's fees and revenue shares. An omitted field keeps the value of the plan that it replaces, or of the standard
+/// fees.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = FeePlan, example = json!({"rules": [{"ppm": 6000, "min_fen": 1}]}))]
@@ -35,15 +36,13 @@ struct FeePlanJson {
     sp_id: Option<Input<values::SpId>>,
     /// First day to which it applies. Tomorrow is the earliest and the default.
     valid_from: Option<Input<Day>>,
-    /// Treatment of the fee on a refund: `returned` (default) or `kept`.
+    /// Treatment of the fee on a refund: `returned` or `kept`.
     refund_fee: Option<Input<values::RefundFee>>,
     /// Fee rules. The most specific match applies: product, then application, then general. Without a match there is no
     /// fee.
-    #[serde(default)]
-    rules: Vec<FeeRuleJson>,
-    /// Shares of the amount after fees: up to eight SPs, whose parts sum to one million.
-    #[serde(default)]
-    shares: Vec<ShareJson>,
+    rules: Option<Vec<FeeRuleJson>>,
+    /// Shares of the amount after fees: up to eight SPs, whose parts sum to one million; empty for none.
+    shares: Option<Vec<ShareJson>>,
     /// In responses only: the plan that applies today, which may be the standard fees, or null.
     #[schema(value_type = Option<Object>)]
     active: Option<Map<String, Value>>,
@@ -107,13 +106,16 @@ impl FeePlanJson {
         checks::as_in_path("sp_id", self.sp_id.as_deref(), &sp)?;
         let share = |share: &ShareJson| Ok((field::parse("shares.sp_id", &share.sp_id)?, share.ppm.ppm("shares.ppm")?));
         let tomorrow = state.open_day().next();
-        Ok(FeePlan {
-            sp,
-            valid_from: self.valid_from.as_deref().map_or(Ok(tomorrow), |day| rows::day("valid_from", day))?,
-            refund_fee: refund_fee("refund_fee", self.refund_fee.as_deref())?.unwrap_or(RefundFee::Returned),
-            rules: self.rules.iter().map(FeeRuleJson::validate).collect::<Result<_, _>>()?,
-            shares: self.shares.iter().map(share).collect::<Result<_, Problem>>()?,
-        })
+        let valid_from = self.valid_from.as_deref().map_or(Ok(tomorrow), |day| rows::day("valid_from", day))?;
+        let mut plan = state.fee_plan_draft(sp, valid_from);
+        plan.refund_fee = refund_fee("refund_fee", self.refund_fee.as_deref())?.unwrap_or(plan.refund_fee);
+        if let Some(rules) = &self.rules {
+            plan.rules = rules.iter().map(FeeRuleJson::validate).collect::<Result<_, _>>()?;
+        }
+        if let Some(shares) = &self.shares {
+            plan.shares = shares.iter().map(share).collect::<Result<_, Problem>>()?;
+        }
+        Ok(plan)
     }
 }
 
@@ -138,7 +140,7 @@ impl FeeRuleJson {
 
 /// Get an SP's fee plan.
 ///
-/// Returns the last approved plan, which has no rules if there is none, with today's plan and the next one.
+/// Returns the last approved plan, or else the standard fees, with today's plan and the next one.
 #[utoipa::path(
     get, path = "/v1/sps/{id}/fee-plan", tag = "accounting", operation_id = "get_fee_plan",
     params(("id" = values::SpId, Path, description = "The SP", example = "S20260101120000000-44-00001")),
@@ -150,8 +152,8 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
         let (plans, today) = (state.fee_plans(sp), state.open_day());
         let next = plans.iter().map(|plan| plan.valid_from).filter(|day| *day > today).min();
         let on = |day| state.fee_plan_on(sp, day).map(FeePlan::to_json);
-        let none = || json!({ "sp_id": sp.to_string(), "rules": [], "shares": [] });
-        let mut body = plans.last().map_or_else(none, FeePlan::to_json);
+        let standard = || state.fee_plan_draft(sp, today.next()).to_json();
+        let mut body = plans.last().map_or_else(standard, FeePlan::to_json);
         let active = on(today).or_else(|| state.standard_fee_plan(sp).as_ref().map(FeePlan::to_json));
         (body["active"], body["next"]) = (active.into(), next.and_then(on).into());
         Ok(body)

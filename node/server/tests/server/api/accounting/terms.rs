@@ -36,6 +36,78 @@ async fn agreement_applies_only_after_approval() {
     assert_eq!(api.get(BANK).await.json()["version"], 1);
 }
 
+/// Proposes `terms` and approves them. Returns the field, the old and the new value of each change that the checker saw.
+async fn approved_changes(api: &TestApi, path: &str, terms: Value) -> Vec<[String; 3]> {
+    let pending = api.execute(change("PUT", path, terms).token(MAKER)).await.is(202).json();
+    let approval = format!("/v1/approvals/{}", pending["approval_id"].as_str().unwrap());
+    let shown = api.execute(TestRequest::get(&approval).token(CHECKER)).await.is(200).json();
+    api.decide(&pending, true, CHECKER).await.is(200);
+    let changes = shown["changes"].as_array().unwrap().iter().filter(|row| row["field"] != "valid_from");
+    changes.map(|row| ["field", "before", "after"].map(|part| row[part].as_str().unwrap().to_owned())).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_own_agreement_keeps_the_inherited_terms() {
+    let api = TestApi::open_for_finance().await;
+    let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": "https://sp.example"})).await.text("sp_id");
+    for (class, party) in [("sp:*", format!("sp:{sp}")), ("agent:*", "agent:counter".to_owned())] {
+        let inherited = json!({"approval_from_fen": 0, "exposure_limit_fen": 100, "settle": {"reserve_ppm": "5 %"}});
+        api.agree(&format!("/v1/agreements/{class}"), inherited).await;
+        let path = format!("/v1/agreements/{party}");
+        assert_eq!(api.get(&path).await.is(200).json()["inherited_from"], class);
+
+        let changes = approved_changes(&api, &path, json!({"settle": {"period": "weekly", "day": 1}})).await;
+        assert_eq!(changes, [["settle.day", "", "1"], ["settle.period", "daily", "weekly"]]);
+        let own = api.get(&path).await.json();
+        assert_eq!([&own["approval_from_fen"], &own["exposure_limit_fen"]], [0, 100]);
+        assert_eq!(own["valid_from"], api.state().open_day().to_string());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn omitted_terms_are_kept_and_null_clears_them() {
+    let api = TestApi::open_for_finance().await;
+    let first = json!({
+        "approval_from_fen": 0, "exposure_limit_fen": 5, "payer": "银联", "merchant_number": "898", "tax_id": "91",
+        "invoice_name": "中国银联", "auto": {}, "settle": {"period": "weekly", "day": 2, "automatic": false},
+        "channel_fees": {"ppm": 6_000, "max_fen": 2_000, "itemized": false, "kinds": {"credit": {"fixed_fen": 100}}},
+    });
+    api.agree(BANK, first).await;
+    for (terms, changed) in [
+        (json!({"channel_fees": {"ppm": 5_000}, "settle": {"period": "weekly"}}), ["channel_fees.ppm", "6000", "5000"]),
+        (json!({"settle": {"day": 3}}), ["settle.day", "2", "3"]),
+        (json!({"channel_fees": {"max_fen": null}}), ["channel_fees.max_fen", "2000", ""]),
+        (json!({"exposure_limit_fen": null}), ["exposure_limit_fen", "5", ""]),
+        (json!({"payer": ""}), ["payer", "银联", ""]),
+    ] {
+        assert_eq!(approved_changes(&api, BANK, terms).await, [changed]);
+    }
+    assert_eq!(api.agree(BANK, json!({"channel_fees": null})).await["channel_fees"], json!(null));
+}
+
+#[tokio::test(start_paused = true)]
+async fn scheduled_terms_that_a_change_replaces_are_shown_to_the_checker() {
+    let api = TestApi::open_for_finance().await;
+    api.agree(BANK, json!({})).await;
+    api.agree(BANK, json!({"valid_from": "2099-01-01", "approval_from_fen": 0})).await;
+    let changes = approved_changes(&api, BANK, json!({"payer": "银联"})).await;
+    assert_eq!(changes, [["approval_from_fen", "0", "100000"], ["payer", "", "银联"]]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_rate_keeps_the_revenue_shares_and_the_refund_rule() {
+    let api = TestApi::open_for_finance().await;
+    let mut sps = Vec::new();
+    for name in ["one", "other"] {
+        sps.push(api.send("/v1/sps", json!({"name": name, "webhook_url": "https://sp.example"})).await.text("sp_id"));
+    }
+    let path = format!("/v1/sps/{}/fee-plan", sps[0]);
+    let shares = json!([{"sp_id": sps[0], "ppm": "70 %"}, {"sp_id": sps[1], "ppm": "30 %"}]);
+    api.agree(&path, json!({"rules": [{"ppm": "2 %"}], "refund_fee": "kept", "shares": shares})).await;
+    let changes = approved_changes(&api, &path, json!({"rules": [{"ppm": "0.6 %"}]})).await;
+    assert_eq!(changes, [["general.ppm", "20000", "6000"]]);
+}
+
 #[tokio::test(start_paused = true)]
 async fn channel_fee_plan_is_shown_with_its_defaults() {
     let api = TestApi::open_for_finance().await;
@@ -104,7 +176,7 @@ async fn terms_that_are_brought_forward_are_shown_to_the_checker() {
     let plan = format!("/v1/sps/{sp}/fee-plan");
     for (path, mut terms, field) in [
         (BANK, json!({"approval_from_fen": 900_000}), "approval_from_fen"),
-        (plan.as_str(), json!({"rules": [{"ppm": 1}]}), "rules.0.ppm"),
+        (plan.as_str(), json!({"rules": [{"ppm": 1}]}), "general.ppm"),
     ] {
         terms["valid_from"] = json!("2099-01-01");
         api.agree(path, terms.clone()).await;
