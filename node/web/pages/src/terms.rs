@@ -103,23 +103,24 @@ pub fn table(lang: Lang, terms: &Value) -> Table {
 }
 
 /// Adds a form that selects two of `versions`, by default the last two, and their differences. `versions` has the
-/// number and the terms of each, oldest first. `hidden` has the other parameters of the page.
-pub fn add_comparison(page: &mut PageBuilder<'_>, versions: &[(u64, Value)], hidden: &[&'static str]) {
+/// number and the terms of each, oldest first. They are shown in the words of `task`, if there is one.
+pub fn add_comparison(page: &mut PageBuilder<'_>, versions: &[(u64, Value)], task: Option<&str>) {
     let [.., previous, newest] = versions else { return };
     let (request, lang) = (page.request, page.layout.lang);
     let chosen = |name: &str| versions.iter().find(|(number, _)| number.to_string() == request.query.get(name));
     let (old, new) = (chosen("old").unwrap_or(previous), chosen("new").unwrap_or(newest));
     let title = |number: u64| lang.t(format!("版本 {number}"), format!("Version {number}"));
     let options = || versions.iter().rev().map(|(number, _)| (*number, title(*number)));
-    let mut form = Form::get(page.layout.here.clone())
+    let form = Form::get(page.layout.here.clone())
         .field(Field::select("old", lang.t("原版本", "Old version"), options()).value(old.0))
         .field(Field::select("new", lang.t("新版本", "New version"), options()).value(new.0));
-    for &name in hidden {
-        form = form.hidden(name, [request.query.get(name)]);
-    }
     page.heading(lang.t("版本对比", "Compare versions"));
     page.form(form.button(lang.t("对比", "Compare")));
-    let rows = changed_terms([&old.1, &new.1]).into_iter().map(|change| term(lang, &change));
-    let table = Table::new([lang.t("字段", "Field").to_owned(), title(old.0), title(new.0)]);
-    page.table_or(table.side_by_side().with_rows(rows), lang.t("两个版本没有差异。", "The versions do not differ."));
+    let table = match task {
+        Some(task) => request.task_changes(task, [&old.1, &new.1], [&title(old.0), &title(new.0)]),
+        None => Table::new([lang.t("字段", "Field").to_owned(), title(old.0), title(new.0)])
+            .side_by_side()
+            .with_rows(changed_terms([&old.1, &new.1]).into_iter().map(|change| term(lang, &change))),
+    };
+    page.table_or(table, lang.t("两个版本没有差异。", "The versions do not differ."));
 }

@@ -16,7 +16,7 @@ mod reports;
 mod rows;
 mod settlements;
 mod statistics;
-pub(crate) mod terms;
+mod terms;
 mod uploads;
 
 /// Routes of every module, in the order of the OpenAPI document.

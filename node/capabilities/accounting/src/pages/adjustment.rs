@@ -32,6 +32,14 @@ fn maker(console: &Console<'_>, row: &Adjustment) -> Cell {
     Cell::text(if row.by.is_empty() { console.t("按协议自动处理", "Automatic, by agreement") } else { &row.by })
 }
 
+/// Returns the note of a decision. That of an automatic one is stored in English.
+fn note(console: &Console<'_>, row: &Adjustment, note: &str) -> String {
+    match note.strip_prefix("agreement version ").filter(|_| row.by.is_empty()) {
+        Some(version) => console.t(format!("依据第 {version} 版协议"), note.to_owned()),
+        None => note.to_owned(),
+    }
+}
+
 /// Returns the table that [`cells`] fills.
 pub(super) fn empty_table(console: &Console<'_>) -> Table {
     Table::new([
@@ -45,7 +53,7 @@ pub(super) fn empty_table(console: &Console<'_>) -> Table {
 }
 
 pub(super) fn cells(console: &Console<'_>, row: &Adjustment) -> [Cell; 6] {
-    let note = row.decisions.first().map_or("", |(decision, _)| &decision.note);
+    let note = row.decisions.first().map_or_else(String::new, |(decision, _)| note(console, row, &decision.note));
     [
         Cell::text(title(console, row)).link(format!("{ADJUSTMENTS}/{}", row.id)).caption(note),
         Cell::count(row.decisions.len()),
@@ -105,7 +113,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
             },
         );
         let sp = decision.sp.map_or_else(String::new, |sp| format!(" · {}", console.sp_name(sp)));
-        let resolution = Cell::text(format!("{}{sp}", decision.resolution.label(lang))).caption(&decision.note);
+        let resolution =
+            Cell::text(format!("{}{sp}", decision.resolution.label(lang))).caption(note(console, row, &decision.note));
         decisions.row([difference_cell, resolution, super::suspense::with_side(console, *item)]);
     }
     page.table(decisions);

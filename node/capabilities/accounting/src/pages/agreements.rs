@@ -1,50 +1,38 @@
-//! Pages for agreements, fee plans, payout accounts and the accounting policy (accounting 4.1 and
-//! 5.1).
+//! Pages for agreements, fee plans and payout accounts (accounting 4.1 and 5.1).
 
-use mpss_client::approvals::ApprovalChange;
+use std::collections::BTreeSet;
+
 use mpss_domain::accounting::Counterparty;
-use mpss_domain::accounting::balancing::Resolution;
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
-use mpss_domain::accounting::reconciliation::Class;
-use mpss_domain::accounting::terms::{Authority, Period};
+use mpss_domain::accounting::terms::{Agreement, Period, SettleTerms};
 use mpss_domain::staff::Permission;
-use mpss_domain::{Money, SpId};
-use mpss_pages::builder::{Cell, PageBuilder, Table};
+use mpss_domain::{Money, SpId, State};
+use mpss_pages::builder::{Cell, Form, PageBuilder, ROWS, Table};
 use mpss_pages::console::Console;
-use mpss_pages::field_labels;
 use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::AGREEMENTS;
+use mpss_pages::routes::{AGREEMENTS, POLICIES};
 use mpss_pages::terms::{add_comparison, per_cent, quantity, quantity_label};
 use mpss_values::Application;
 use serde_json::Value;
 
-/// Returns the label of a field, falling back to its API name.
+/// The topics of the policy that belong to accounting.
+const POLICY_TOPICS: [(&str, &str, &str); 5] = [
+    ("standard-fees", "标准费率", "Standard fees"),
+    ("calendar", "节假日与调休", "Bank calendar"),
+    ("tax", "增值税与发票", "VAT and invoices"),
+    ("custody", "备付金账户", "Custody accounts"),
+    ("exposure", "欠款上限与省际清算", "Exposure and netting"),
+];
+
+/// Returns the label of a field that no task declares, falling back to its API name.
 pub fn name(console: &Console<'_>, field: &str) -> Cell {
-    if let Some(class) = field.strip_prefix("auto.").and_then(Class::from_name) {
-        return Cell::text(format!("{}{}", console.t("自动处理：", "Automatic: "), class.label(console.lang)));
-    }
     Cell::text(quantity_label(console.lang, field))
 }
 
-/// Formats a field's value as an amount, a percentage, a duration, a size or a label.
+/// Formats a field's value as an amount, a percentage, a duration, a size, or yes or no.
 pub fn value(console: &Console<'_>, field: &str, value: &str) -> Cell {
-    let word = match (field, value) {
-        (_, "true") => Some(console.t("是", "Yes")),
-        (_, "false") => Some(console.t("否", "No")),
-        ("settle.period", "daily") => Some(console.t("按日", "Daily")),
-        ("settle.period", "weekly") => Some(console.t("按周", "Weekly")),
-        ("settle.period", "monthly") => Some(console.t("按月", "Monthly")),
-        _ if field.ends_with("sp_id") => {
-            value.parse().ok().and_then(|sp| console.state.sp(sp)).map(|sp| sp.name.as_str())
-        }
-        ("authority", _) => Authority::from_name(value).map(|authority| authority.label(console.lang)),
-        _ if field.ends_with("refund_fee") => RefundFee::from_name(value).map(|fee| refund_fee(console, fee)),
-        _ if field.starts_with("auto.") => {
-            Resolution::from_name(value).map(|resolution| resolution.label(console.lang))
-        }
-        _ => None,
-    };
+    let word = value.parse().ok().map(|yes: bool| if yes { console.t("是", "Yes") } else { console.t("否", "No") });
     match value.parse() {
         Ok(fen) if field.ends_with("_fen") => Cell::fen(fen),
         Ok(ppm) if field.ends_with("ppm") => Cell::text(per_cent(ppm)),
@@ -60,117 +48,164 @@ fn refund_fee(console: &Console<'_>, fee: RefundFee) -> &'static str {
     }
 }
 
-/// Formats one version of the payout account of `counterparty`, with the number masked.
-pub(super) fn account(console: &Console<'_>, counterparty: &Counterparty, version: u32) -> Option<String> {
-    let (holder, account) = console.state.payout_account(counterparty, version)?;
+/// Formats one version of the payout account of `payee`, with the number masked.
+pub(super) fn account(state: &State, payee: &Counterparty, version: u32) -> Option<String> {
+    let (holder, account) = state.payout_account(payee, version)?;
     Some(format!("{holder} · {} ****{}", account.bank, account.last_four))
 }
 
-/// Returns a table of the non-empty fields of `terms`.
-fn fields(console: &Console<'_>, terms: &Value) -> Table {
-    let mut all = ApprovalChange::between([&Value::Null, terms]);
-    all.retain(|change| change.field != "counterparty");
-    all.sort_by_key(|change| field_labels::position(&change.field));
-    let mut table = Table::new([console.t("条款", "Term"), console.t("内容", "Value")]).side_by_side();
-    all.iter()
-        .for_each(|change| table.row([name(console, &change.field), value(console, &change.field, &change.after)]));
-    table
+/// Formats the account that `payee` is paid into now, with the number masked.
+pub(crate) fn current_account(state: &State, payee: &Counterparty) -> Option<String> {
+    account(state, payee, state.payout_account_version(payee))
+}
+
+/// Returns `true` if an agreement with `party` has any effect.
+pub(crate) const fn has_agreement(party: &Counterparty) -> bool {
+    !party.is_one_off() && !party.is_corporate() && !matches!(party, Counterparty::OwnFunds)
+}
+
+/// Returns the settlement period and the payment terms in a few words.
+fn period(console: &Console<'_>, terms: &SettleTerms) -> String {
+    let weekdays =
+        console.t(["一", "二", "三", "四", "五", "六", "日"], ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]);
+    let days = terms.delay_days;
+    match terms.period {
+        Period::Daily => console.t(format!("按日，T+{days}"), format!("Daily, T+{days}")),
+        Period::Weekly(day) => {
+            let day = weekdays[usize::from(day.clamp(1, 7)) - 1];
+            console.t(format!("按周（周{day}截止），T+{days}"), format!("Weekly to {day}, T+{days}"))
+        }
+        Period::Monthly(day) => {
+            console.t(format!("按月（{day} 日截止），T+{days}"), format!("Monthly to day {day}, T+{days}"))
+        }
+    }
+}
+
+/// Returns today's general fee of a merchant, or the agreed fee of a channel.
+fn main_rate(console: &Console<'_>, party: &Counterparty, terms: Option<&Agreement>) -> Cell {
+    let Counterparty::Sp(sp) = party else {
+        return Cell::maybe(terms.and_then(|terms| Some(per_cent(terms.channel_fees.as_ref()?.tariff.ppm.into()))));
+    };
+    let plan = console.state.fee_plan_draft(*sp, console.today());
+    let (general, others): (Vec<_>, Vec<_>) =
+        plan.rules.iter().partition(|rule| rule.product.is_none() && rule.application.is_none());
+    let rate = match general.first() {
+        Some(rule) if !rule.tiers.is_empty() => console.t("阶梯费率", "Tiered").to_owned(),
+        rule => per_cent(rule.map_or(0, |rule| rule.ppm.into())),
+    };
+    Cell::text(rate).caption(if others.is_empty() { "" } else { console.t("另有单独费率", "with separate fees") })
 }
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
+    let state = &console.state;
     let mut page = console.nav_page(AGREEMENTS);
-    page.operation_buttons(&["set_agreement", "set_accounting_policy", "set_layout"], &[]);
+    if let Some((_, link)) = request.operation_link("set_agreement", AGREEMENTS, &[]) {
+        page.button(console.t("签订或修改协议", "Make or edit an agreement"), link);
+    }
     page.hint(console.t(
-        "点击签约方可查看其协议、费率和收款账户。变更经他人复核后生效。",
+        "点击签约方，可查看和修改其协议、费率和收款账户。变更经他人复核后生效。",
         "Open a counterparty for its agreement, fees and payout account. A change takes effect once another user approves it.",
     ));
-    let sps = console.state.sps().map(|sp| Counterparty::Sp(sp.id));
-    let agreed = console.state.agreements().map(|terms| terms.counterparty.clone());
-    let table = Table::new([
-        console.t("签约方", "Counterparty"),
-        console.t("生效日期", "Valid from"),
-        console.t("对账基准", "System of record"),
-        console.t("结算周期", "Settlement period"),
-        console.t("复核起点金额", "Approval threshold"),
-    ]);
-    let table = page.listing(
-        table,
-        agreed.filter(|counterparty| !matches!(counterparty, Counterparty::Sp(_))).chain(sps).collect(),
-        |counterparty| {
-            let terms = console
-                .state
-                .agreement_on(&counterparty, console.today())
-                .or(console.state.agreement_versions(&counterparty).last());
-            let none = || {
-                [Cell::text(console.t("未签协议", "No agreement")), Cell::default(), Cell::default(), Cell::default()]
-            };
-            let cells = terms.map_or_else(none, |terms| {
-                let days = terms.settle.delay_days;
-                let period = match terms.settle.period {
-                    Period::Daily => console.t(format!("按日，T+{days}"), format!("Daily, T+{days}")),
-                    Period::Weekly(_) => console.t(format!("按周，T+{days}"), format!("Weekly, T+{days}")),
-                    Period::Monthly(_) => console.t(format!("按月，T+{days}"), format!("Monthly, T+{days}")),
-                };
-                let class = if terms.counterparty == counterparty {
-                    ""
-                } else {
-                    console.t("通用协议", "default agreement")
-                };
-                [
-                    Cell::day(terms.valid_from).caption(class),
-                    Cell::text(terms.authority.label(console.lang)),
-                    Cell::text(period),
-                    Cell::yuan(terms.approval_from),
-                ]
-            });
-            [console.party_at(AGREEMENTS, &counterparty)].into_iter().chain(cells)
-        },
-    );
-    page.table_or(table, console.t("暂无协议。", "No agreements yet."));
-    // Full account numbers appear only in the payout file.
-    let mut policy = console.state.accounting_policy().to_json();
-    policy["custody_account"] = Value::Null;
-    policy["additional_custody_accounts"] = Value::Null;
-    page.section(console.t("账务策略", "Accounting policy"), fields(&console, &policy));
+    // Without these two, nothing is settled or paid.
+    let mut parties = BTreeSet::from([Counterparty::EverySp, Counterparty::Custody]);
+    parties.extend(state.agreements().map(|terms| terms.counterparty.clone()));
+    parties.extend(state.parties().map(|party| party.counterparty.clone()).filter(Counterparty::is_channel));
+    parties.retain(|party| !matches!(party, Counterparty::Sp(_)));
+    let mut parties: Vec<_> = parties.into_iter().chain(state.sps().map(|sp| Counterparty::Sp(sp.id))).collect();
+    if parties.len() > ROWS || request.query.non_empty("q").is_some() {
+        page.form(Form::search(&request, AGREEMENTS, console.t("名称或编号", "Name or ID")));
+        parties.retain(|party| request.matches_search(&[&console.party(party), &party.to_string()]));
+    }
+    let table = Table::new(console.t(
+        ["签约方", "生效日期", "费率", "结算周期", "复核起点金额"],
+        ["Counterparty", "Valid from", "Rate", "Settlement period", "Approval threshold"],
+    ));
+    let table = page.listing(table, parties, |party| {
+        let terms = state.agreement_on(&party, console.today()).or(state.agreement_versions(&party).last());
+        let since = terms.map_or_else(
+            || Cell::text(console.t("未签协议", "No agreement")),
+            |terms| {
+                let origin =
+                    if terms.counterparty == party { "" } else { console.t("通用协议", "default agreement") };
+                Cell::day(terms.valid_from).caption(origin)
+            },
+        );
+        [
+            console.party_at(AGREEMENTS, &party),
+            since,
+            main_rate(&console, &party, terms),
+            Cell::maybe(terms.filter(|_| !party.is_custody()).map(|terms| period(&console, &terms.settle))),
+            terms.map(|terms| Cell::yuan(terms.approval_from)).unwrap_or_default(),
+        ]
+    });
+    page.table_or(table, console.t("没有符合条件的签约方。", "No matching counterparties."));
+    page.heading(console.t("账务策略", "Accounting policy"));
+    let topics = POLICY_TOPICS.map(|(id, zh, en)| Cell::text(console.t(zh, en)).link(format!("{POLICIES}/{id}")));
+    page.links(topics.into());
     Ok(page.render(None))
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
-    let (state, today) = (&console.state, console.today());
-    let counterparty = console.lookup(|state, counterparty: Counterparty| {
-        state.check_counterparty(&counterparty).is_ok().then_some(counterparty)
-    })?;
+    let state = &console.state;
+    let party =
+        console.lookup(|state, party: Counterparty| state.check_counterparty(&party).is_ok().then_some(party))?;
     let here = format!("{AGREEMENTS}/{}", mpss_http::percent::encoded(request.id()));
-    let mut page =
-        console.page(&format!("{} · {}", console.t("协议", "Agreements"), console.party(&counterparty)), &here);
-    page.operation_buttons(&["set_agreement"], &[("counterparty", request.id())]);
-    match &counterparty {
-        Counterparty::Sp(sp) => {
-            page.operation_buttons(&["set_fee_plan", "set_sp_payout_account"], &[("id", &sp.to_string())])
-        }
-        _ => page.operation_buttons(&["set_payout_account"], &[("counterparty", request.id())]),
+    let mut page = console.page(&format!("{} · {}", console.t("协议", "Agreement"), console.party(&party)), &here);
+    let subject = [("counterparty", request.id())];
+    if has_agreement(&party) {
+        page.operation_buttons(&["set_agreement"], &subject);
     }
-    if let Some(account) = account(&console, &counterparty, state.payout_account_version(&counterparty)) {
+    if let Counterparty::Sp(sp) = party {
+        page.operation_buttons(&["set_fee_plan"], &[("id", &sp.to_string())]);
+    }
+    if party.settlement_account().is_some() {
+        page.operation_buttons(&["set_payout_account"], &subject);
+        let account = current_account(state, &party).unwrap_or_else(|| console.t("未设置", "Not set").to_owned());
         page.facts(vec![(console.t("收款账户", "Payout account"), Cell::text(account))]);
     }
-    if let Counterparty::Sp(sp) = counterparty {
+    if let Counterparty::Sp(sp) = party {
         add_fee_plans(&console, &mut page, sp);
-        let plans: Vec<(u64, Value)> = (1_u64..).zip(state.fee_plans(sp).iter().map(FeePlan::to_json)).collect();
-        add_comparison(&mut page, &plans, &[]);
+        let plans: Vec<(u64, Value)> = (1_u64..).zip(state.fee_plans(sp).iter().map(FeePlan::to_terms_json)).collect();
+        add_comparison(&mut page, &plans, Some("set_fee_plan"));
     }
-    page.heading(console.t("现行协议", "Current agreement"));
-    let now = state.agreement_on(&counterparty, today).map(|terms| fields(&console, &terms.to_json()));
-    page.table_or(now.unwrap_or_default(), console.t("未签协议。", "No agreement."));
-    for terms in state.agreement_versions(&counterparty).iter().filter(|terms| terms.valid_from > today) {
-        let from = terms.valid_from;
-        page.section(
-            &console.t(format!("自 {from} 起的协议"), format!("Agreement from {from}")),
-            fields(&console, &terms.to_json()),
-        );
+    if has_agreement(&party) {
+        add_agreements(&console, &mut page, &party);
     }
     Ok(page.render(None))
+}
+
+/// Adds today's terms, and what changes in each later agreement.
+fn add_agreements(console: &Console<'_>, page: &mut PageBuilder<'_>, party: &Counterparty) {
+    let Console { request, state, .. } = console;
+    let current = state.agreement_on(party, console.today());
+    let mut earlier = current.map(Agreement::to_json).unwrap_or_default();
+    page.heading(console.t("现行协议", "Current agreement"));
+    if let Some(class) = current.map(|terms| &terms.counterparty).filter(|class| *class != party) {
+        page.facts(vec![(console.t("沿用通用协议", "Inherited from"), console.party_at(AGREEMENTS, class))]);
+    }
+    page.table_or(
+        request.task_values("set_agreement", &for_display(&earlier)),
+        console.t("未签协议。", "No agreement."),
+    );
+    let starts = state.agreement_versions(party).iter().map(|terms| terms.valid_from);
+    for from in starts.filter(|from| *from > console.today()).collect::<BTreeSet<_>>() {
+        let later = state.terms_on(party, from).to_json();
+        let headings = console.t(["此前", "此后"], ["Before", "After"]);
+        let table = request.task_changes("set_agreement", [&for_display(&earlier), &for_display(&later)], headings);
+        page.section(&console.t(format!("自 {from} 起的变更"), format!("Changes from {from}")), table);
+        earlier = later;
+    }
+}
+
+/// Removes the counterparty, which the page's title names.
+fn for_display(terms: &Value) -> Value {
+    let mut terms = terms.clone();
+    if let Some(fields) = terms.as_object_mut() {
+        fields.remove("counterparty");
+    }
+    terms
 }
 
 /// Adds a merchant's current and future fee plans.
@@ -184,7 +219,7 @@ pub fn add_fee_plans(console: &Console<'_>, page: &mut PageBuilder<'_>, sp: SpId
     let future_start_days =
         console.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > console.today());
     // Of two plans with the same start date, the later one applies.
-    for from in future_start_days.collect::<std::collections::BTreeSet<_>>() {
+    for from in future_start_days.collect::<BTreeSet<_>>() {
         page.heading(&console.t(format!("自 {from} 起的费率"), format!("Fees from {from}")));
         console.state.fee_plan_on(sp, from).into_iter().for_each(|plan| add_fee_plan(console, page, plan));
     }
@@ -197,7 +232,7 @@ fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePla
         console.t("每笔固定费用", "Fixed fee per order"),
         console.t("每笔最低", "Minimum fee"),
         console.t("每笔封顶", "Maximum fee"),
-        console.t("退款手续费", "Fee on refunds"),
+        console.t("退款时的手续费", "Fee on refunds"),
     ]);
     for rule in &plan.rules {
         let product = rule

@@ -15,7 +15,7 @@ use mpss_domain::{Command, Money, SpId};
 use mpss_pages::approval::Description;
 use mpss_pages::builder::{Cell, Table};
 use mpss_pages::console::Console;
-use mpss_pages::routes::{ADJUSTMENTS, CASH};
+use mpss_pages::routes::{ADJUSTMENTS, AGREEMENTS, CASH};
 use mpss_values::Yuan;
 
 use super::{adjustment, agreements, cash, days, payouts, statement};
@@ -27,12 +27,16 @@ pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<De
         return pending_row(console, approval);
     };
     let about = |subject: Cell| Description { subject, ..Description::default() };
-    let named = |name: String| about(Cell::text(name).caption(approval.about.join(" · ")));
+    // Two merchants may have similar names.
+    let named = |party: &Counterparty| {
+        let id = if let Counterparty::Sp(sp) = party { sp.to_string() } else { String::new() };
+        about(console.party_at(AGREEMENTS, party).caption(id))
+    };
     let titled = |zh: &'static str, en: &'static str| about(Cell::text(console.t(zh, en)));
     Some(match command {
-        Command::SetAgreement(agreement) => named(console.party(&agreement.counterparty)),
-        Command::SetFeePlan(plan) => named(console.sp_name(plan.sp)),
-        Command::SetPayoutAccount(account) => named(console.party(&account.counterparty)),
+        Command::SetAgreement(agreement) => named(&agreement.counterparty),
+        Command::SetFeePlan(plan) => named(&Counterparty::Sp(plan.sp)),
+        Command::SetPayoutAccount(account) => named(&account.counterparty),
         Command::SetAccountingPolicy(_) => titled("账务策略", "Accounting policy"),
         Command::SetChart(_) => titled("会计科目表", "Chart of accounts"),
         // The postings of the request are the lines.
@@ -242,7 +246,7 @@ fn cash_application(console: &Console<'_>, command: &ApplyCash) -> Option<Descri
 }
 
 fn payout_account(console: &Console<'_>, payee: &Counterparty) -> Cell {
-    Cell::maybe(agreements::account(console, payee, console.state.payout_account_version(payee)))
+    Cell::maybe(agreements::current_account(&console.state, payee))
 }
 
 /// Returns a table of payouts with their total. Each row has the payee, a value under `heading`, and the amount.
@@ -297,7 +301,7 @@ fn instruction(console: &Console<'_>, command: &InstructPayouts) -> Description 
 
 fn release(console: &Console<'_>, command: &ReleasePayouts) -> Description {
     let rows = command.lost_payouts.iter().map(|lost| {
-        let payee = Cell::text(console.party(&lost.payee)).caption(&lost.payee);
+        let payee = console.party_at(AGREEMENTS, &lost.payee);
         (payee, Cell::text(format!("{:016}", lost.reference)), lost.amount)
     });
     let table = payout_table(console, console.t("出款参考号", "Payout reference"), rows);

@@ -72,18 +72,6 @@ pub(super) async fn apply(request: PageRequest) -> PageResult {
     }
 }
 
-pub(super) async fn return_receipt(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::CashApply).await?;
-    let mut body = json!({ "amount_fen": request.form.get("unapplied").parse::<i64>().unwrap_or(0) });
-    for field in ["name", "bank", "number", "note"] {
-        body[field] = request.form.get(field).into();
-    }
-    match console.change(&["statement-entries", request.id(), "return"], body).await {
-        Ok(IgnoredAny) => Ok(request.redirect(PENDING_APPROVALS)),
-        Err(problem) => render(&console, Some(&problem)),
-    }
-}
-
 /// Converts the submitted form to the API's request. The selected items are cleared in full.
 fn request_body(form: &Fields) -> Value {
     let fen = |text: &str| text.parse::<i64>().unwrap_or(0);
@@ -161,7 +149,8 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
     } else if console.request.can(Permission::CashApply) {
         add_forms(console, &mut page, entry, &here);
         if console.state.is_returnable(entry) {
-            add_return_form(console, &mut page, entry, &here);
+            let fen = console.state.unapplied(entry.id).as_fen().to_string();
+            page.operation_buttons(&["return_receipt"], &[("id", &entry.id.to_string()), ("amount_fen", &fen)]);
         }
     }
     Ok(page.render(problem))
@@ -243,23 +232,5 @@ fn add_forms(console: &Console<'_>, page: &mut PageBuilder<'_>, entry: &Statemen
             .field(Field::select("rest", console.t("差额去向", "Remainder"), options))
             .field(note())
             .button(console.t("提交", "Submit")),
-    );
-}
-
-fn add_return_form(console: &Console<'_>, page: &mut PageBuilder<'_>, entry: &StatementEntry, here: &str) {
-    page.heading(console.t("误入款退回", "Return to sender"));
-    page.hint(console.t(
-        "非本公司款项应原路退回，请按银行回单填写汇款账户。经他人复核后，未认款金额转入待出款。",
-        "If the money is not ours, enter the account that it came from, as shown on the bank's credit advice. Once another user approves, the unapplied amount is ready for a payout file.",
-    ));
-    let submitted = &console.request.form;
-    page.form(
-        Form::post(format!("{here}/return"))
-            .hidden("unapplied", [console.state.unapplied(entry.id).as_fen()])
-            .field(Field::text("name", console.t("户名", "Account holder")).value(submitted.get("name")).required())
-            .field(Field::text("bank", console.t("开户行", "Bank")).value(submitted.get("bank")).required())
-            .field(Field::text("number", console.t("账号", "Account number")).required())
-            .field(Field::text("note", console.t("说明", "Note")).required())
-            .button(console.t("申请退回", "Request the return")),
     );
 }

@@ -2,13 +2,13 @@
 
 use data_encoding::HEXLOWER;
 use mpss_api::ApiProblem;
-use mpss_domain::BusinessDay;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::days::{Check, Day, DayStatus};
 use mpss_domain::ledger::TrialBalanceLine;
 use mpss_domain::staff::Permission;
+use mpss_domain::{BusinessDay, State};
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
-use mpss_pages::console::Console;
+use mpss_pages::console::{Console, party_name};
 use mpss_pages::labelled;
 use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
@@ -121,6 +121,7 @@ fn add_close(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
         console.t("核对数", "Control total"),
         console.t("结果", "Result"),
     ]);
+    let mut diagnostics = Vec::new();
     for (Check { number, ok, books, other, detail }, (zh, en)) in
         row.report.iter().flat_map(|report| &report.checks).zip(CHECKS)
     {
@@ -130,8 +131,16 @@ fn add_close(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
         } else {
             Cell::badge(console.t("未通过", "Failed"), Tone::Bad)
         };
+        let remark = match detail.split_once(" in flight: ").filter(|_| *ok) {
+            Some((count, _)) => console.t(format!("{count} 笔在途"), format!("{count} in flight")),
+            None if *ok && detail.starts_with("waived") => {
+                console.t("记录丢失已获确认，本项免于核对", "Waived after an accepted loss of records").to_owned()
+            }
+            None => String::new(),
+        };
+        diagnostics.extend((!detail.is_empty()).then(|| format!("K{number} {detail}")));
         checks.row([
-            Cell::text(format!("K{number} {}", console.t(zh, en))).caption(detail),
+            Cell::text(format!("K{number} {}", console.t(zh, en))).caption(remark),
             figure(*books),
             figure(*other),
             result,
@@ -139,29 +148,40 @@ fn add_close(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
     }
     page.heading(console.t("日终核对", "Checks"));
     page.table_or(checks, console.t("正在核对。", "Checks are running."));
+    if !diagnostics.is_empty() {
+        page.hint(console.t("以下诊断信息供运维人员排查：", "Diagnostics for operators:"));
+        page.codes(diagnostics);
+    }
     positions::show(console, page, row);
 }
 
 /// Returns the label of a ledger account, including its owner.
 pub fn account(console: &Console<'_>, name: &str) -> String {
-    let Some((kind, owner)) = name.split_once(':') else { return labelled::account(name, console.lang).to_owned() };
+    account_label(&console.state, console.request, name)
+}
+
+/// Like [`account`], with the names of owners from `state`.
+pub(crate) fn account_label(state: &State, request: &PageRequest, name: &str) -> String {
+    let lang = request.lang;
+    let party = |party| party_name(state, lang, &party);
+    let Some((kind, owner)) = name.split_once(':') else { return labelled::account(name, lang).to_owned() };
     if let Some((rail, bank)) = owner.split_once(':') {
-        return format!("{} · {bank}", account(console, &format!("{kind}:{rail}")));
+        return format!("{} · {bank}", account_label(state, request, &format!("{kind}:{rail}")));
     }
     let owner = match owner {
         bank if matches!(kind, "bank_clearing" | "settlement_account") => bank.to_owned(),
         payer if kind.starts_with("corporate_") => {
-            payer.parse().map_or_else(|_| payer.to_owned(), |id| console.party(&Counterparty::Corporate(id)))
+            payer.parse().map_or_else(|_| payer.to_owned(), |id| party(Counterparty::Corporate(id)))
         }
         "upp" => "UPP".to_owned(),
-        "bank_real_time" => console.t("银行实时扣款", "Bank (real-time debit)").to_owned(),
-        "bank_pre_freeze" => console.t("银行预授权", "Bank (pre-authorization)").to_owned(),
-        "communication" => console.party(&Counterparty::Ismp),
-        "ocs" => console.party(&Counterparty::Ocs),
-        "recharge" => console.party(&Counterparty::Recharge),
-        other => other.parse().map_or_else(|_| console.request.province_name(other), |sp| console.sp_name(sp)),
+        "bank_real_time" => lang.t("银行实时扣款", "Bank (real-time debit)").to_owned(),
+        "bank_pre_freeze" => lang.t("银行预授权", "Bank (pre-authorization)").to_owned(),
+        "communication" => party(Counterparty::Ismp),
+        "ocs" => party(Counterparty::Ocs),
+        "recharge" => party(Counterparty::Recharge),
+        other => other.parse().map_or_else(|_| request.province_name(other), |sp| party(Counterparty::Sp(sp))),
     };
-    format!("{} · {owner}", labelled::account(kind, console.lang))
+    format!("{} · {owner}", labelled::account(kind, lang))
 }
 
 fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: Vec<TrialBalanceLine>) {
@@ -178,7 +198,9 @@ fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: V
     ]);
     let mut table = page.listing(table, lines, |line| {
         let amounts = sides(line.debit, line.credit).map(|fen| if fen == 0 { Cell::count("") } else { Cell::fen(fen) });
-        [Cell::text(account(console, &line.name)).caption(&line.name)].into_iter().chain(amounts)
+        [Cell::text(account(console, &line.name)).caption(console.state.chart_account(&line.name).code)]
+            .into_iter()
+            .chain(amounts)
     });
     table.total([Cell::text(console.t("全部科目合计", "All accounts"))].into_iter().chain(total.map(Cell::fen)));
     page.table_or(table, console.t("尚无账务。", "No postings yet."));

@@ -1,7 +1,6 @@
 //! Difference page: both records side by side, and the possible resolutions (accounting 3.5).
 
-use axum::response::Response;
-use mpss_api::ApiProblem;
+use axum::http::StatusCode;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus, Resolution, Side};
 use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::reconciliation::Class;
@@ -12,19 +11,32 @@ use mpss_pages::console::Console;
 use mpss_pages::labelled::{Labelled, consequence};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{CASH, DIFFERENCES, ORDERS, RUNS};
+use mpss_pages::task::input::{self, Input};
+use serde_json::Value;
 
 use super::{adjustment, differences, suspense};
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    render(&Console::open(&request, Permission::AccountingRead).await?, None)
+    Ok(build(&Console::open(&request, Permission::AccountingRead).await?)?.render(None))
 }
 
 pub(super) async fn decide(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::ReconAdjust).await?;
-    differences::adjust(&console, &[request.id()]).await.or_else(|problem| render(&console, Some(&problem)))
+    let is_charged = request.form.get("resolution") == Resolution::ChargeSp.name();
+    let sp = match if is_charged { merchant().read(&request, &request.form) } else { Ok(Value::Null) } {
+        Ok(sp) => sp,
+        Err(error) => return Ok(build(&console)?.render_with(StatusCode::BAD_REQUEST, Some(error))),
+    };
+    let adjusted = differences::adjust(&console, &[request.id()], sp).await;
+    adjusted.or_else(|problem| Ok(build(&console)?.render(Some(&problem))))
 }
 
-fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Response, ErrorPage> {
+/// Returns the choice of the merchant for an item that has none.
+fn merchant() -> Input {
+    input::merchant("sp_id").optional().hint("仅在计入商户账户时选择。", "Only when posting to a merchant account.")
+}
+
+fn build<'a>(console: &Console<'a>) -> Result<PageBuilder<'a>, ErrorPage> {
     let (lang, row) = (console.lang, console.lookup(|state, id| state.difference(id))?);
     let here = format!("{DIFFERENCES}/{}", row.id);
     let mut page = console.page(&format!("{} · {}", row.class.label(lang), console.party(&row.counterparty)), &here);
@@ -97,7 +109,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
         console.t("调账记录", "Adjustments"),
         adjustment::table(console, console.state.adjustments().filter(about)),
     );
-    Ok(page.render(problem))
+    Ok(page)
 }
 
 /// Returns the label of one side's transaction status.
@@ -184,15 +196,7 @@ fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
         Field::radio("resolution", console.t("处理方式", "Resolution"), resolutions).value(submitted.get("resolution")),
     );
     if needs_merchant {
-        let sps = console.state.sps().map(|sp| (sp.id.to_string(), sp.name.clone()));
-        let label = console.t("商户（计入商户账户时选择）", "Merchant (when posting to a merchant account)");
-        form = form.field(
-            Field::select("sp_id", label, [Default::default()].into_iter().chain(sps))
-                .or_text(
-                    console.t("商户编号（计入商户账户时填写）", "Merchant ID (when posting to a merchant account)"),
-                )
-                .value(submitted.get("sp_id")),
-        );
+        form = form.field(merchant().field(console.request, submitted));
     }
     let from = Cell::yuan(console.state.terms_on(&row.counterparty, console.today()).approval_from).plain_text();
     page.heading(console.t("差错处理", "Resolve"));

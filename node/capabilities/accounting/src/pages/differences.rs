@@ -17,7 +17,7 @@ use mpss_pages::console::{Console, selected_ids};
 use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{ADJUSTMENTS, DIFFERENCES};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{difference, upload};
 
@@ -30,7 +30,6 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     let (query, mut page) = (&console.request.query, console.nav_page(DIFFERENCES));
-    upload::explain(console, &mut page, problem);
     page.form(filter_form(console));
     let filter = Filter {
         run: query.get("run_id").parse().ok(),
@@ -95,14 +94,14 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
     if may_decide {
         page.heading(console.t("批量处理", "Bulk resolution"));
         page.hint(console.t(
-            "导出 CSV，填写 resolution（处理方式）和 note（说明）两列后上传。resolution 留空的行不作处理。",
+            "导出 CSV，在 resolution 列填写下列处理方式之一，在 note 列填写说明，再上传。未填处理方式的行不作处理。",
             "Export the list, fill in the columns “resolution” and “note”, and upload it. Rows with an empty resolution are skipped.",
         ));
-        let labels: Vec<_> = Resolution::ALL
-            .iter()
-            .map(|resolution| format!("{} = {}", resolution.name(), resolution.label(console.lang)))
-            .collect();
-        page.hint(&labels.join(" · "));
+        let label = |resolution: &Resolution| {
+            let label = resolution.label(console.lang);
+            console.t(label.to_owned(), format!("{} = {label}", resolution.name()))
+        };
+        page.hint(&Resolution::ALL.iter().map(label).collect::<Vec<_>>().join(" · "));
         let file = Field::file(console.t("已填写的 CSV 文件", "Completed CSV file"));
         page.form(Form::post(format!("{DIFFERENCES}/upload")).field(file).button(console.t("上传", "Upload")));
     }
@@ -185,12 +184,13 @@ pub fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
     ]
 }
 
-/// Resolves the differences `ids` as the form specifies and redirects to the adjustment.
-pub(super) async fn adjust(console: &Console<'_>, ids: &[&str]) -> Result<Response, ApiProblem> {
+/// Resolves the differences `ids` as the form specifies and redirects to the adjustment. `sp` is the merchant to
+/// charge, or null.
+pub(super) async fn adjust(console: &Console<'_>, ids: &[&str], sp: Value) -> Result<Response, ApiProblem> {
     let form = &console.request.form;
     let mut body = json!({ "difference_ids": ids, "resolution": form.get("resolution"), "note": form.get("note") });
-    if let Some(sp) = form.non_empty("sp_id").filter(|_| form.get("resolution") == Resolution::ChargeSp.name()) {
-        body["sp_id"] = sp.into();
+    if !sp.is_null() {
+        body["sp_id"] = sp;
     }
     let AdjustmentSummary { adjustment_id, .. } = console.change(&["adjustments"], body).await?;
     Ok(console.request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}")))
@@ -198,7 +198,7 @@ pub(super) async fn adjust(console: &Console<'_>, ids: &[&str]) -> Result<Respon
 
 pub(super) async fn decide(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::ReconAdjust).await?;
-    let done = async { adjust(&console, &selected_ids(&request)?).await };
+    let done = async { adjust(&console, &selected_ids(&request)?, Value::Null).await };
     Ok(done.await.unwrap_or_else(|problem| render(&console, Some(&problem))))
 }
 

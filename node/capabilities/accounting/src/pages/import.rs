@@ -1,5 +1,6 @@
 //! Imports or validates an uploaded reconciliation file (accounting 3.4).
 
+use axum::http::StatusCode;
 use mpss_client::{FileCheckResponse, FileImportResponse, FileParseError};
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
@@ -10,7 +11,7 @@ use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{OVERVIEW, RUNS};
 
 use super::overview;
-use super::upload::{form, forward};
+use super::upload::{form, forward, sender};
 
 pub(super) async fn upload(mut request: PageRequest) -> PageResult {
     let upload = request.upload.take();
@@ -18,7 +19,12 @@ pub(super) async fn upload(mut request: PageRequest) -> PageResult {
     if !request.can(Permission::ReconUpload) {
         return Err(request.not_found().into());
     }
-    let (path, fields) = (["reconciliations", request.form.get("counterparty"), "files"], ["day", "layout", "check"]);
+    let counterparty = match sender().read(&request, &request.form) {
+        Ok(counterparty) => counterparty,
+        Err(error) => return Ok(overview::build(&console).render_with(StatusCode::BAD_REQUEST, Some(error))),
+    };
+    let path = ["reconciliations", counterparty.as_str().unwrap_or_default(), "files"];
+    let fields = ["day", "layout", "check"];
     let result = if request.form.non_empty("check").is_some() {
         forward(&console, upload, &path, &fields).await.map(|checked| render_validation(&console, checked))
     } else {
@@ -30,7 +36,7 @@ pub(super) async fn upload(mut request: PageRequest) -> PageResult {
         if problem.code == ErrorCode::AwaitsApproval.code() {
             request.redirect(&notice::link(OVERVIEW, "awaits_approval"))
         } else {
-            overview::render(&console, Some(&problem))
+            overview::build(&console).render(Some(&problem))
         }
     }))
 }
@@ -47,9 +53,9 @@ fn render_validation(
     if let Some(code) = refusal {
         page.warning(&page.layout.error_message(&code));
     }
-    let mut errors = Table::new([console.t("行", "Line"), console.t("列", "Column"), console.t("原因", "Reason")]);
+    let mut errors = Table::new([console.t("行", "Line"), console.t("列", "Column"), console.t("诊断信息", "Reason")]);
     for FileParseError { line, column, reason } in unreadable {
-        errors.row([Cell::text(line), Cell::text(column), Cell::text(reason)]);
+        errors.row([Cell::text(line), Cell::text(column), Cell::with_code(format!("`{}`", reason.replace('`', "'")))]);
     }
     page.table_or(errors, console.t("所有记录格式正确。", "All records are well-formed."));
     page.form(form(console));

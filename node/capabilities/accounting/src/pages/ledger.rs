@@ -1,9 +1,7 @@
 //! General ledger pages: the trial balance of a period, the voucher export and the chart of accounts
 //! (accounting 7.4).
 
-use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_client::Request;
 use mpss_core::accounting::ledger::balances::{self, PeriodLine};
 use mpss_core::accounting::ledger::period::Period;
 use mpss_core::accounting::ledger::vouchers;
@@ -13,9 +11,7 @@ use mpss_http::ErrorCode;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
 use mpss_pages::console::Console;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{LEDGER, PENDING_APPROVALS, REPORTS};
-use serde::de::IgnoredAny;
-use serde_json::json;
+use mpss_pages::routes::{LEDGER, REPORTS};
 
 use super::days;
 use super::journal_entries::ENTRIES;
@@ -34,6 +30,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let text = request.query.non_empty("period").unwrap_or(&today[..7]);
     let figures = read(&console, text).await;
     let mut page = console.nav_page(LEDGER);
+    page.operation_buttons(&["post_journal_entry"], &[]);
     page.links(vec![
         Cell::text(console.t("手工凭证", "Manual journal entries")).link(ENTRIES),
         Cell::text(console.t("会计科目表", "Chart of accounts")).link(CHART),
@@ -98,7 +95,16 @@ fn add_trial_balance(console: &Console<'_>, page: &mut PageBuilder<'_>, lines: V
 
 fn add_export(console: &Console<'_>, page: &mut PageBuilder<'_>, period: Period) {
     let levels = [("summary", console.t("按科目汇总", "Summary")), ("detail", console.t("逐笔明细", "Detail"))];
-    let layouts = vouchers::layouts(&console.state).into_keys().map(|name| (name.clone(), name));
+    let layouts = vouchers::layouts(&console.state).into_keys().map(|name| {
+        let label = match name.as_str() {
+            "standard" => console.t("CSV，英文表头", "CSV with English headings"),
+            "chinese" => console.t("CSV，中文表头", "CSV with Chinese headings"),
+            "chinese_gbk" => console.t("CSV，中文表头（GBK 编码）", "CSV with Chinese headings (GBK)"),
+            "beancount" => "Beancount",
+            own => own,
+        };
+        (name.clone(), label.to_owned())
+    });
     let form = Form::get(VOUCHERS)
         .field(Field::day("from", console.t("开始日期", "Start date")).value(period.from).required())
         .field(Field::day("to", console.t("结束日期", "End date")).value(period.to).required())
@@ -122,38 +128,17 @@ pub(super) async fn file(request: PageRequest) -> PageResult {
 }
 
 pub(super) async fn chart(request: PageRequest) -> PageResult {
-    Ok(render_chart(&Console::open(&request, Permission::AccountingRead).await?, None))
-}
-
-fn render_chart(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
+    let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut page = console.page(console.t("会计科目表", "Chart of accounts"), CHART);
-    let labels =
-        [console.t("平台科目", "Ledger account"), console.t("科目编码", "Code"), console.t("科目名称", "Name")];
-    let table = Table::new(labels);
+    let table = Table::new(console.t(["平台科目", "科目编码", "科目名称"], ["Ledger account", "Code", "Name"]));
+    if request.task("set_chart_of_accounts").is_some() {
+        page.hint(console.t("点击平台科目，可修改其编码和名称。", "Select an account to edit its code and name."));
+    }
     let table = page.listing(table, console.state.chart(), |row| {
-        let account = Cell::text(&row.account).caption(days::account(console, &row.account));
+        let link = request.operation_link("set_chart_of_accounts", CHART, &[("account", &row.account)]);
+        let account = Cell::text(days::account(&console, &row.account)).link_if(link.map(|(_, link)| link));
         [account, Cell::text(row.code), Cell::text(row.name)]
     });
     page.table(table);
-    if console.request.can(Permission::AgreementSet) {
-        let mut form = Form::post(CHART);
-        for (name, label) in ["account", "ledger_code", "name"].into_iter().zip(labels) {
-            form = form.field(Field::text(name, label).value(console.request.form.get(name)).required());
-        }
-        page.form(form.button(console.t("申请修改", "Request the change")));
-    }
-    page.render(problem)
-}
-
-pub(super) async fn change_chart(request: PageRequest) -> PageResult {
-    let console = Console::open(&request, Permission::AgreementSet).await?;
-    let (form, path) = (&request.form, ["chart-of-accounts"]);
-    let row = json!({ "account": form.get("account"), "code": form.get("ledger_code"), "name": form.get("name") });
-    let key = request.or_error_page(console.key(&path))?;
-    let change = Request::at("PUT", &path).with_key(key).json(json!({ "accounts": [row] }));
-    let result: Result<IgnoredAny, _> = request.api().call(change).await;
-    Ok(match result {
-        Ok(_) => request.redirect(PENDING_APPROVALS),
-        Err(problem) => render_chart(&console, Some(&problem)),
-    })
+    Ok(page.render(None))
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use mpss_api::ApiProblem;
 use mpss_client::AlarmInfo;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::balancing::{Difference, DifferenceStatus};
@@ -23,14 +22,13 @@ use super::{days, payouts, run, settlements, upload};
 const GRID_DAYS: u32 = 7;
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    Ok(render(&Console::open(&request, Permission::AccountingRead).await?, None))
+    Ok(build(&Console::open(&request, Permission::AccountingRead).await?).render(None))
 }
 
-pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axum::response::Response {
+pub(super) fn build<'a>(console: &Console<'a>) -> PageBuilder<'a> {
     let (state, today) = (&console.state, console.today());
     let mut page =
         console.page(&console.t(format!("对账工作台 · {today}"), format!("Reconciliation · {today}")), OVERVIEW);
-    upload::explain(console, &mut page, problem);
     let is_pending =
         |row: &&ApprovalRequest| row.status == ApprovalStatus::Pending && row.approvers.contains(&Role::Finance);
     let makers: Vec<_> = state.approval_requests().filter(is_pending).map(|row| row.maker.to_string()).collect();
@@ -54,7 +52,7 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> axu
         page.heading(console.t("上传对账文件", "Upload a reconciliation file"));
         page.form(upload::form(console));
     }
-    page.render(problem)
+    page
 }
 
 /// Returns true for the remainder of an entry that *Cash application* lists, which omits withdrawn entries.

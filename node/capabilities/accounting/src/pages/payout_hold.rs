@@ -1,11 +1,17 @@
 //! The hold on payouts after a restore, and the request for its release (`docs/how-to/accounting.md`).
 
+use mpss_domain::Money;
+use mpss_domain::accounting::balancing::Difference;
 use mpss_domain::restore::release::PARTIAL_RELEASE_MIN;
 use mpss_domain::staff::Permission;
-use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table};
+use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
 use mpss_pages::console::Console;
-use mpss_pages::form::Fields;
+use mpss_pages::layout::FormError;
+use mpss_pages::task::Options;
+use mpss_pages::task::input::{self, Input};
 use serde_json::{Value, json};
+
+use crate::tasks::counterparties;
 
 pub(super) const RELEASE: &str = "/finance/settlements/release";
 
@@ -27,89 +33,91 @@ pub(super) fn add(console: &Console<'_>, page: &mut PageBuilder<'_>) {
             "Payouts are held after a restore. Reconcile the custody statements, then request the release.",
         )
     });
+    let request = console.request;
     let mut form = Form::post(RELEASE).vertical();
     if !days.is_empty() {
-        let days: Vec<_> = days.iter().map(ToString::to_string).collect();
-        page.facts(vec![(console.t("未核对的对账单", "Unreconciled statements"), Cell::text(days.join(" ")))]);
-        let label = console
-            .t("银行不出对账单的日期，以空格分隔", "Days for which the bank issues no statement, separated by spaces");
-        form = form.field(Field::input("days", label, "type=text"));
+        let names: Vec<_> = days.iter().map(ToString::to_string).collect();
+        page.facts(vec![(console.t("未核对的对账单", "Unreconciled statements"), Cell::text(names.join(" ")))]);
+        form = form.field(waived_days(console).field(request, &request.form));
     }
-    if !lost.is_empty() {
-        let mut table = Table::new([console.t("出款参考号", "Payout reference"), console.t("金额", "Amount")]);
-        for (reference, amount) in &lost {
-            table.row([Cell::text(format!("{reference:016}")), Cell::yuan(*amount)]);
-        }
-        page.section(console.t("丢失的出款", "Lost payouts"), table);
-        if lost.len() > PARTIAL_RELEASE_MIN {
-            page.warning(console.t(
-                "每次申请处理前 20 笔，全部处理后恢复出款。",
-                "Each request covers the first 20 payouts. The last request ends the hold.",
-            ));
-        }
-        let label = console.t(
-            "各笔的收款方（sp:编号），按表中顺序，以空格分隔",
-            "Payees (sp:ID) in the order of the table, separated by spaces",
-        );
-        form = form
-            .hidden("reference", lost.keys().take(PARTIAL_RELEASE_MIN))
-            .hidden("fen", lost.values().take(PARTIAL_RELEASE_MIN).map(|amount| amount.as_fen()))
-            .field(Field::input("payees", label, "type=text").required());
+    if lost.len() > PARTIAL_RELEASE_MIN {
+        page.warning(console.t(
+            "每次申请处理前 20 笔，全部处理后恢复出款。",
+            "Each request covers the first 20 payouts. The last request ends the hold.",
+        ));
     }
+    let mut table = Table::new([console.t("出款参考号", "Payout reference"), console.t("金额", "Amount")]);
+    for (reference, amount) in &lost {
+        table.row([Cell::text(format!("{reference:016}")), Cell::yuan(*amount)]);
+    }
+    page.section(console.t("丢失的出款", "Lost payouts"), table);
     if !upp_days.is_empty() {
         let label = console.t("未核对的 UPP 账户对账文件", "Unreconciled files of UPP accounts");
         page.facts(vec![(label, Cell::text(upp_days.join(" ")))]);
     }
-    let sweeps: Vec<_> = console.state.lost_sweeps().take(PARTIAL_RELEASE_MIN).collect();
-    if !sweeps.is_empty() {
-        let mut table = Table::new([
-            console.t("差错编号", "Difference ID"),
-            console.t("UPP 流水号", "UPP's ID"),
-            console.t("金额", "Amount"),
-        ]);
-        for row in &sweeps {
-            let theirs = row.theirs.as_ref().map_or("", |line| line.their_id.as_str());
-            table.row([Cell::text(row.id), Cell::text(theirs), Cell::yuan(-row.item)]);
-        }
-        page.section(console.t("丢失的 UPP 划转（每次最多 20 笔）", "Lost sweeps to the UPP (20 per request)"), table);
-        let label = console.t(
-            "各笔划转的手机号码，按表中顺序，以空格分隔",
-            "Phone numbers of the sweeps in the order of the table, separated by spaces",
-        );
-        form = form
-            .hidden("sweep", sweeps.iter().map(|row| row.id))
-            .hidden("sweep_fen", sweeps.iter().map(|row| -row.item.as_fen()))
-            .field(Field::input("numbers", label, "type=text").required());
+    let mut table = Table::new([
+        console.t("差错编号", "Difference ID"),
+        console.t("UPP 流水号", "UPP's ID"),
+        console.t("金额", "Amount"),
+    ]);
+    for row in console.state.lost_sweeps().take(PARTIAL_RELEASE_MIN) {
+        let theirs = row.theirs.as_ref().map_or("", |line| line.their_id.as_str());
+        table.row([Cell::text(row.id), Cell::text(theirs), Cell::yuan(-row.item)]);
     }
-    if console.request.can(Permission::PayoutResume) {
+    page.section(console.t("丢失的 UPP 划转（每次最多 20 笔）", "Lost sweeps to the UPP (20 per request)"), table);
+    if request.can(Permission::PayoutResume) {
+        let inputs = payouts(console).into_iter().chain(sweeps(console));
+        let form = inputs.fold(form, |form, (input, _)| form.field(input.field(request, &request.form)));
         page.form(form.button(console.t("申请恢复出款", "Request the release")));
     }
 }
 
-/// Converts the submitted form to the API's request, which is refused if a payee is missing.
-pub(super) fn release_body(form: &Fields) -> Value {
-    let rows = form.all("reference").into_iter().zip(form.all("fen")).zip(form.get("payees").split_whitespace());
-    let lost = rows.map(|((reference, fen), payee)| {
-        json!({ "payout_reference": reference, "counterparty": payee, "amount_fen": fen.parse::<i64>().ok() })
-    });
-    let days: Vec<_> = form.get("days").split_whitespace().collect();
-    let rows = form.all("sweep").into_iter().zip(form.all("sweep_fen")).zip(form.get("numbers").split_whitespace());
-    let sweeps = rows.map(|((difference, fen), msisdn)| {
-        json!({ "difference_id": difference, "msisdn": msisdn, "amount_fen": fen.parse::<i64>().ok() })
-    });
-    let (lost, sweeps): (Vec<_>, Vec<_>) = (lost.collect(), sweeps.collect());
-    json!({ "lost_payouts": lost, "days_without_statement": days, "lost_sweeps": sweeps })
+fn waived_days(console: &Console<'_>) -> Input {
+    let days = Options::fixed(console.state.unreconciled_days().into_iter().map(|day| (day, day, day)));
+    input::checkboxes("days", "银行不出对账单的日期", "Days for which the bank issues no statement", days).optional()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Returns the input for the payee of each of the first lost payouts, with the rest of its line in the request.
+fn payouts(console: &Console<'_>) -> Vec<(Input, Value)> {
+    let line = |(reference, amount): (u64, Money)| {
+        let reference = format!("{reference:016}");
+        let yuan = Cell::yuan(amount).plain_text();
+        let payee = input::choice(
+            format!("payee_{reference}"),
+            format!("出款 {reference}（{yuan}）的收款方"),
+            format!("Payee of {reference} ({yuan})"),
+            counterparties(|party| party.settlement_account().is_some()),
+        );
+        (payee, json!({ "payout_reference": reference, "amount_fen": amount.as_fen() }))
+    };
+    console.state.lost_payouts().into_iter().take(PARTIAL_RELEASE_MIN).map(line).collect()
+}
 
-    #[test]
-    fn payees_are_assigned_in_the_order_of_the_table() {
-        let fields = [("reference", "1"), ("reference", "2"), ("fen", "5"), ("fen", "-7"), ("payees", "bank  upp")];
-        let form: Fields = fields.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
-        let second = json!({ "payout_reference": "2", "counterparty": "upp", "amount_fen": -7 });
-        assert_eq!(release_body(&form)["lost_payouts"][1], second);
-    }
+/// Like [`payouts`], for the subscribers of the lost sweeps.
+fn sweeps(console: &Console<'_>) -> Vec<(Input, Value)> {
+    let line = |row: &Difference| {
+        let id = row.id;
+        let number =
+            input::phone(format!("msisdn_{id}"), format!("划转 {id} 的手机号码"), format!("Phone number of {id}"));
+        (number, json!({ "difference_id": id.to_string(), "amount_fen": -row.item.as_fen() }))
+    };
+    console.state.lost_sweeps().take(PARTIAL_RELEASE_MIN).map(line).collect()
+}
+
+/// Converts the submitted form to the API's request.
+pub(super) fn release_body(console: &Console<'_>) -> Result<Value, FormError> {
+    let read = |input: &Input| input.read(console.request, &console.request.form);
+    let lines = |lines: Vec<(Input, Value)>, field: &str| {
+        let complete = lines.into_iter().map(|(input, mut line)| {
+            line[field] = read(&input)?;
+            Ok(line)
+        });
+        complete.collect::<Result<Value, FormError>>()
+    };
+    let days = read(&waived_days(console))?;
+    Ok(json!({
+        "days_without_statement": if days.is_null() { json!([]) } else { days },
+        "lost_payouts": lines(payouts(console), "counterparty")?,
+        "lost_sweeps": lines(sweeps(console), "msisdn")?,
+    }))
 }

@@ -7,11 +7,12 @@ use mpss_domain::accounting::cash::debits::UnappliedDebits;
 use mpss_domain::accounting::settlement::{PayoutFile, PayoutFormat, Settlement, SettlementStatus};
 use mpss_domain::staff::Permission;
 use mpss_domain::{Money, State};
+use mpss_http::percent::encoded;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, ROWS, Table, Tone};
 use mpss_pages::console::{Console, selected_ids};
 use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{CASH, PENDING_APPROVALS};
+use mpss_pages::routes::{AGREEMENTS, CASH, PENDING_APPROVALS};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -49,7 +50,7 @@ fn headings(console: &Console<'_>, third: &'static str) -> Table {
 pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
     let state = &console.state;
     let account = |row: &Settlement| {
-        let known = agreements::account(console, &row.counterparty, state.payout_account_version(&row.counterparty));
+        let known = agreements::current_account(state, &row.counterparty);
         known.filter(|_| !state.payout_account_failed(&row.counterparty) && !state.is_payout_blocked(row))
     };
     let mut rows: Vec<_> = payable(state).map(|row| (row, account(row))).collect();
@@ -67,9 +68,10 @@ pub(super) fn add_payable(console: &Console<'_>, page: &mut PageBuilder<'_>) {
         } else {
             console.t("无可用账户", "No usable account")
         };
+        let terms = format!("{AGREEMENTS}/{}", encoded(&row.counterparty.to_string()));
         table.row([
             if can_instruct && account.is_some() && debit.is_none() { link.selectable(row.id) } else { link },
-            account.map_or_else(|| Cell::badge(obstacle, Tone::Bad), Cell::text),
+            account.map_or_else(|| Cell::badge(obstacle, Tone::Bad).link(terms), Cell::text),
             Cell::day(row.due_on).highlighted(row.due_on < console.today()),
             Cell::yuan(row.payout),
             debit.map_or_else(
@@ -142,7 +144,7 @@ pub(super) async fn instruct(request: PageRequest) -> PageResult {
     };
     Ok(match made.await {
         Ok(PayoutFileResponse { payout_file_id }) => request.redirect(&format!("{PAYOUTS}/{payout_file_id}")),
-        Err(problem) => settlements::render(&console, Some(&problem)),
+        Err(problem) => settlements::build(&console).render(Some(&problem)),
     })
 }
 
@@ -215,7 +217,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
         can_cancel |= is_selectable;
         table.row([
             if is_selectable { link.selectable(row.id) } else { link },
-            Cell::maybe(agreements::account(console, &row.counterparty, payout.account)),
+            Cell::maybe(agreements::account(state, &row.counterparty, payout.account)),
             Cell::text(format!("{:016}", payout.reference)),
             Cell::yuan(payout.amount).caption(format!("{} {}", console.t("执行日", "pay on"), payout.execute_on)),
             if payout.is_cancelled {

@@ -2,10 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use mpss_domain::accounting::clearing::ClearingKind;
 use mpss_domain::accounting::days::{Day, Position};
+use mpss_domain::accounting::reconciliation::Class;
+use mpss_domain::staff::Permission;
 use mpss_domain::{Money, ProvinceId};
 use mpss_pages::builder::{Cell, PageBuilder, ROWS, Table};
 use mpss_pages::console::Console;
+use mpss_pages::labelled::Labelled;
+use mpss_pages::routes::DIFFERENCES;
 
 /// Returns the net receivable of `province`.
 pub fn net(pairs: &[Position], province: ProvinceId) -> Money {
@@ -78,11 +83,26 @@ pub(super) fn show(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day)
     let mut disagreements =
         Table::new([console.t("对方省", "Province"), console.t("交易及处理", "Transaction and resolution")]);
     for (peer, description) in row.disagreements.iter().take(ROWS) {
-        disagreements.row([Cell::text(name(peer)), Cell::text(description)]);
+        disagreements.row([Cell::text(name(peer)), disagreement(console, description)]);
     }
     let all = row.disagreements.len();
     page.section(
         &console.t(format!("省际差异（共 {all} 笔）"), format!("Inter-province mismatches ({all})")),
         disagreements,
     );
+}
+
+/// Puts a day's record of a mismatch, such as `ours_only purchase ID 4.00: parked as ID`, into words.
+fn disagreement(console: &Console<'_>, record: &str) -> Cell {
+    let in_words = || {
+        let (event, outcome) = record.split_once(": ")?;
+        let [class, kind, id, amount] = event.split(' ').collect::<Vec<_>>()[..] else { return None };
+        let class = Class::from_name(class)?.label(console.lang);
+        let kind = ClearingKind::from_name(kind)?.label(console.lang);
+        let difference = outcome.strip_prefix("parked as ")?;
+        let text = format!("{class} · {kind} ¥{amount} · {}", console.t("已挂账", "in suspense"));
+        let link = console.request.can(Permission::AccountingRead).then(|| format!("{DIFFERENCES}/{difference}"));
+        Some(Cell::text(text).link_if(link).caption(id))
+    };
+    in_words().unwrap_or_else(|| Cell::text(record))
 }

@@ -181,7 +181,7 @@ fn add_files(console: &Console<'_>, page: &mut PageBuilder<'_>, run: &Run, here:
             table.row([
                 Cell::text(index + 1).caption(current),
                 Cell::time(*at).caption(by),
-                Cell::text(file.layout),
+                Cell::text(super::upload::layout_label(console.lang, &file.layout.to_string())),
                 Cell::count(file.lines),
                 Cell::yuan(file.sum),
                 Cell::default().caption(HEXLOWER.encode(&file.sha256)),

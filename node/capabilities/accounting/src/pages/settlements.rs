@@ -1,12 +1,11 @@
 //! Settlement overview: next payments, debts and reserves by counterparty; payouts; recent settlements.
 
-use axum::response::Response;
-use mpss_api::ApiProblem;
+use axum::http::StatusCode;
 use mpss_domain::Money;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::settlement::SettlementStatus;
 use mpss_domain::staff::Permission;
-use mpss_pages::builder::{Cell, Form, ROWS, Table, Tone};
+use mpss_pages::builder::{Cell, Form, PageBuilder, ROWS, Table, Tone};
 use mpss_pages::console::Console;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{BALANCES, PENDING_APPROVALS, SETTLEMENTS};
@@ -32,18 +31,22 @@ pub(super) fn is_due(console: &Console<'_>, party: &Counterparty) -> bool {
 }
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
-    Ok(render(&Console::open(&request, Permission::AccountingRead).await?, None))
+    Ok(build(&Console::open(&request, Permission::AccountingRead).await?).render(None))
 }
 
 pub(super) async fn release(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::PayoutResume).await?;
-    Ok(match console.change(&["payout-hold", "release"], payout_hold::release_body(&request.form)).await {
+    let body = match payout_hold::release_body(&console) {
+        Ok(body) => body,
+        Err(error) => return Ok(build(&console).render_with(StatusCode::BAD_REQUEST, Some(error))),
+    };
+    Ok(match console.change(&["payout-hold", "release"], body).await {
         Ok(IgnoredAny) => request.redirect(PENDING_APPROVALS),
-        Err(problem) => render(&console, Some(&problem)),
+        Err(problem) => build(&console).render(Some(&problem)),
     })
 }
 
-pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Response {
+pub(super) fn build<'a>(console: &Console<'a>) -> PageBuilder<'a> {
     let (state, mut page) = (&console.state, console.nav_page(SETTLEMENTS));
     let mut parties: Vec<_> = state.parties().filter(|party| party.counterparty.is_settled()).collect();
     let sum = |of: fn(&mpss_domain::accounting::clearing::Party) -> Money| {
@@ -119,5 +122,5 @@ pub(super) fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Res
         console.t("最近的出款文件", "Recent payout files"),
         payouts::files(console, files.into_iter().rev().take(NEWEST)),
     );
-    page.render(problem)
+    page
 }

@@ -96,7 +96,8 @@ pub fn head<'a>(console: &Console<'a>, row: &Settlement) -> PageBuilder<'a> {
         (
             console.t("收款账户", "Payout account"),
             Cell::maybe(
-                super::agreements::account(console, &row.counterparty, account).filter(|_| row.payout.is_positive()),
+                super::agreements::account(&console.state, &row.counterparty, account)
+                    .filter(|_| row.payout.is_positive()),
             ),
         ),
         (

@@ -1,50 +1,57 @@
 //! Upload form for reconciliation files, and streaming of an uploaded file to the API.
 
-use std::collections::BTreeSet;
-
 use mpss_api::ApiProblem;
 use mpss_client::Request;
-use mpss_domain::accounting::Counterparty;
+use mpss_domain::State;
 use mpss_formats::Layout;
 use mpss_http::ErrorCode;
-use mpss_pages::builder::{Field, Form, PageBuilder};
+use mpss_pages::builder::{Field, Form};
 use mpss_pages::console::Console;
 use mpss_pages::lang::Lang;
+use mpss_pages::task::input::{self, Input};
 use mpss_pages::upload::Upload;
 use serde::de::DeserializeOwned;
 
+use crate::tasks::counterparties;
+
+/// Returns the label of a layout. A province's own layouts have only their names.
+pub(crate) fn layout_label(lang: Lang, name: &str) -> &str {
+    let (zh, en) = match name {
+        "canonical" => ("平台标准格式", "Canonical"),
+        "canonical_disputes" => ("平台标准格式（退单）", "Canonical, disputes"),
+        "unionpay_com" => ("银联机构流水", "UnionPay COM file"),
+        "unionpay_merchant" => ("银联商户对账单", "UnionPay merchant file"),
+        "unionpay_merchant_disputes" => ("银联商户差错文件（退单）", "UnionPay merchant file, disputes"),
+        "wechat_trade" => ("微信支付交易账单", "WeChat Pay trade bill"),
+        "alipay_trade" => ("支付宝业务明细", "Alipay trade bill"),
+        "camt053" => ("银行对账单 camt.053", "Bank statement, camt.053"),
+        "mt940" => ("银行对账单 MT940", "Bank statement, MT940"),
+        own => (own, own),
+    };
+    lang.t(zh, en)
+}
+
+/// Returns the name and the label of each layout.
+pub(crate) fn layouts(state: &State, lang: Lang) -> Vec<(String, String)> {
+    let built_in = Layout::BUILT_IN.iter().map(|(name, _)| *name).chain(["canonical_disputes"]);
+    let mut names: Vec<_> = built_in.map(str::to_owned).collect();
+    let own: Vec<_> = state.layouts().map(|name| name.to_string()).filter(|name| !names.contains(name)).collect();
+    names.extend(own);
+    names.into_iter().map(|name| (name.clone(), layout_label(lang, &name).to_owned())).collect()
+}
+
+/// Returns the choice of the counterparty whose file it is.
+pub(super) fn sender() -> Input {
+    let senders = counterparties(|party| party.account().is_some());
+    input::choice("counterparty", "对账方", "Counterparty", senders)
+}
+
 pub(super) fn form(console: &Console<'_>) -> Form {
-    use Counterparty::{Agent, Bank, Custody, Ismp, NamedBank, NamedCustody, Ocs, Recharge, Sp, Upp, UppAccounts};
-    let (state, submitted) = (&console.state, &console.request.form);
-    let known =
-        state.parties().map(|party| &party.counterparty).chain(state.agreements().map(|terms| &terms.counterparty));
-    let named: BTreeSet<_> = known
-        .filter(|party| matches!(party, Agent(_) | NamedBank(_)))
-        .cloned()
-        .chain(state.accounting_policy().additional_custody_accounts.iter().map(|(name, _)| NamedCustody(*name)))
-        .collect();
-    let all = [Bank, Ismp, Ocs, Recharge, Upp, UppAccounts, Custody]
-        .into_iter()
-        .chain(state.sps().map(|sp| Sp(sp.id)))
-        .chain(named);
-    let parties = all.map(|party| (party.to_string(), console.party(&party)));
-    let own = state.layouts().map(|name| name.to_string());
-    let layouts = Layout::BUILT_IN
-        .iter()
-        .map(|(name, _)| (*name).to_owned())
-        .chain(["canonical_disputes".to_owned()])
-        .chain(own)
-        .map(|name| (name.clone(), name));
-    let layouts = [(String::new(), console.t("按协议", "As agreed").to_owned())].into_iter().chain(layouts);
+    let submitted = &console.request.form;
+    let agreed = (String::new(), console.t("按协议", "As agreed").to_owned());
+    let layouts = [agreed].into_iter().chain(layouts(&console.state, console.lang));
     Form::post("/finance/upload")
-        .field(
-            Field::select("counterparty", console.t("对账方", "Counterparty"), parties)
-                .or_text(
-                    console
-                        .t("对账方（如 bank、custody 或 sp:商户编号）", "Counterparty, such as bank, custody or sp:ID"),
-                )
-                .value(submitted.get("counterparty")),
-        )
+        .field(sender().field(console.request, submitted))
         .field(day_field(console))
         .field(Field::select("layout", console.t("文件格式", "File format"), layouts).value(submitted.get("layout")))
         .field(Field::checkbox("check", console.t("仅校验，不导入", "Validate only")).value(submitted.get("check")))
@@ -56,14 +63,6 @@ pub(super) fn form(console: &Console<'_>) -> Form {
 pub fn day_field(console: &Console<'_>) -> Field {
     let day = console.request.form.non_empty("day").map_or_else(|| console.days_ago(1).to_string(), str::to_owned);
     Field::day("day", console.t("账务日期", "Business date")).value(day).required()
-}
-
-/// Adds the location of a file error, which only the English message contains.
-pub fn explain(console: &Console<'_>, page: &mut PageBuilder<'_>, problem: Option<&ApiProblem>) {
-    if let Some(problem) = problem.filter(|problem| console.lang == Lang::Chinese && problem.code.starts_with("file_"))
-    {
-        page.hint(&problem.detail);
-    }
 }
 
 /// Streams the uploaded file to the API at `path`, with the non-empty `fields` as query parameters.

@@ -119,10 +119,12 @@ impl Controls<'_> {
         field.error =
             self.errors.iter().find(|error| error.field == key && !key.is_empty()).map(|error| error.text.clone());
         field.suggestions = input.suggestions.iter().flat_map(|options| options.offered(&self.scope, &[])).collect();
-        input
-            .branches
-            .iter()
-            .fold(field, |field, branch| field.branch(&branch.values, self.fields(&branch.inputs, prefix, document)))
+        let chosen = input.text_of(get(document, &input.name));
+        input.branches.iter().fold(field, |field, branch| {
+            // A field of several branches may mean something else in each.
+            let in_force = if branch.applies_to(&chosen) { document } else { &Value::Null };
+            field.branch(&branch.values, self.fields(&branch.inputs, prefix, in_force))
+        })
     }
 
     fn rows(&self, rows: &Rows, key: &str) -> Vec<Row> {

@@ -1,6 +1,6 @@
 //! The values that a choice offers, with their names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use mpss_domain::accounting::Counterparty;
@@ -49,14 +49,20 @@ impl Options {
     pub fn new(list: impl Fn(&Scope<'_>) -> Vec<(String, String)> + Send + Sync + 'static) -> Self {
         let list = Arc::new(list);
         let all = Arc::clone(&list);
-        let lookup = move |scope: &Scope<'_>, value: &str| {
-            // Audit records spell some values in camel case.
+        let lookup = move |scope: &Scope<'_>, value: &str| label_in(&all(scope), value);
+        Self { list, lookup: Arc::new(lookup) }
+    }
+
+    /// Like [`Self::new`], for the values of an enumeration. Audit records spell some of them in camel case.
+    fn enumeration(list: impl Fn(&Scope<'_>) -> Labelled + Send + Sync + 'static) -> Self {
+        let options = Self::new(list);
+        let all = Arc::clone(&options.list);
+        options.labelled_by(move |scope, value| {
             let plain = |text: &str| text.replace('_', "").to_lowercase();
             let all = all(scope);
             let exact = all.iter().find(|(known, _)| known == value);
             exact.or_else(|| all.iter().find(|(known, _)| plain(known) == plain(value))).map(|(_, label)| label.clone())
-        };
-        Self { list, lookup: Arc::new(lookup) }
+        })
     }
 
     /// Sets how the label of one value is found, for a long list or for values that it no longer has.
@@ -75,7 +81,7 @@ impl Options {
     /// The values of an enumeration of the API.
     pub fn of<T: Selectable>() -> Self {
         let options: crate::labelled::Options = T::options;
-        Self::new(move |scope| {
+        Self::enumeration(move |scope| {
             options(scope.lang).into_iter().map(|(value, label)| (value.into(), label.into())).collect()
         })
     }
@@ -84,7 +90,7 @@ impl Options {
     pub fn fixed(all: impl IntoIterator<Item = (impl ToString, impl ToString, impl ToString)>) -> Self {
         let all: Vec<_> =
             all.into_iter().map(|(value, zh, en)| [value.to_string(), zh.to_string(), en.to_string()]).collect();
-        Self::new(move |scope| {
+        Self::enumeration(move |scope| {
             all.iter().map(|[value, zh, en]| (value.clone(), scope.lang.t(zh, en).clone())).collect()
         })
     }
@@ -181,16 +187,22 @@ impl Options {
         })
     }
 
-    /// The channels, the counterparties that have an agreement, and the merchants. Only the operator's staff see them.
+    /// The classes of counterparties, the channels, the agents, the merchants and the other provinces. Only the
+    /// operator's staff see them.
     pub fn counterparties() -> Self {
         let list = Self::new(|scope| {
             names(scope, |state, user| {
-                use Counterparty::{Bank, Custody, EveryAgent, EverySp, Ismp, Ocs, Recharge, Sp, Upp, UppAccounts};
+                use Counterparty::*;
                 let mut parties = vec![EverySp, EveryAgent, Bank, Custody, Ismp, Ocs, Recharge, Upp, UppAccounts];
-                let agreed = state.agreements().map(|terms| terms.counterparty.clone());
-                let others: Vec<_> =
-                    agreed.filter(|party| !matches!(party, Sp(_)) && !parties.contains(party)).collect();
-                parties.extend(others.into_iter().chain(state.sps().map(|sp| Sp(sp.id))));
+                let known = state.agreements().map(|terms| &terms.counterparty);
+                let known = known.chain(state.parties().map(|party| &party.counterparty));
+                let mut named: BTreeSet<_> =
+                    known.filter(|party| matches!(party, Agent(_) | NamedBank(_))).cloned().collect();
+                named.extend(["wechat", "alipay"].into_iter().filter_map(|name| name.parse().ok()));
+                named.extend(state.accounting_policy().custody_parties().filter(|party| *party != Custody));
+                let provinces = ProvinceId::ALL.into_iter().filter_map(ProvinceId::new);
+                parties.extend(named.into_iter().chain([OwnFunds]).chain(state.sps().map(|sp| Sp(sp.id))));
+                parties.extend(provinces.filter(|code| *code != scope.request.portal.province()).map(Province));
                 let seen = parties.iter().filter(|_| !user.is_external());
                 seen.map(|party| (party.to_string(), party_name(state, scope.lang, party))).collect()
             })
@@ -229,6 +241,13 @@ impl Options {
     }
 }
 
+/// Returns the label of exactly `value`, followed by the value if another option has the same label.
+fn label_in(options: &Labelled, value: &str) -> Option<String> {
+    let (_, label) = options.iter().find(|(known, _)| known == value)?;
+    let is_shared = options.iter().any(|(other, same)| same == label && other != value);
+    Some(if is_shared { format!("{label} · {value}") } else { label.clone() })
+}
+
 /// Returns the option whose value or label is `text`.
 pub(super) fn find<'a>(options: &'a Labelled, text: &str) -> Option<&'a (String, String)> {
     options.iter().find(|(value, _)| value == text).or_else(|| options.iter().find(|(_, label)| label == text))
@@ -239,4 +258,18 @@ pub(super) fn search(options: &Labelled, text: &str) -> Labelled {
     let plain = |text: &str| plain_chars(text).collect::<String>().to_lowercase();
     let wanted = plain(text);
     options.iter().filter(|(_, label)| plain(label).contains(&wanted)).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn label_is_that_of_the_exact_value_and_tells_equal_names_apart() {
+        let all = [("zhangwei", "张伟"), ("a", "总部"), ("b", "总部")];
+        let all: Labelled = all.map(|(value, label)| (value.to_owned(), label.to_owned())).into();
+        assert_eq!(label_in(&all, "zhangwei").as_deref(), Some("张伟"));
+        assert_eq!(label_in(&all, "zhang_wei"), None);
+        assert_eq!(label_in(&all, "b").as_deref(), Some("总部 · b"));
+    }
 }

@@ -10,6 +10,7 @@ use mpss_api::access::{MIB, Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
 use mpss_client::{AdjustmentSummary, DifferenceFileResult, DifferenceLine};
+use mpss_domain::accounting::balancing::Resolution;
 use mpss_domain::accounting::balancing::{DECISIONS_MAX, Decision};
 use mpss_domain::base::notation::unguarded;
 use mpss_domain::command::Adjust;
@@ -17,6 +18,8 @@ use mpss_domain::{Command, Refusal, State as ProvinceState};
 use mpss_http::validation::csv_file::{self, CsvFile};
 use mpss_http::validation::field;
 use mpss_http::{ErrorCode, Problem, response};
+use mpss_pages::labelled::Labelled;
+use mpss_pages::lang::Lang;
 use mpss_values as values;
 use mpss_values::AdjustmentStatus;
 use sha2::{Digest, Sha256};
@@ -61,6 +64,8 @@ fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem>
         if resolution.is_empty() {
             return Ok(None);
         }
+        let labelled = Resolution::ALL.iter().find(|known| known.label(Lang::Chinese) == resolution);
+        let resolution = labelled.map_or(resolution, |known| known.name());
         Ok(Some(Decision {
             difference: field::id("difference_id", id)?,
             resolution: field::parse_as::<values::Resolution>("resolution", resolution)?,
@@ -85,7 +90,8 @@ fn valid_decisions(state: &ProvinceState, lines: &[Line]) -> Vec<Decision> {
 
 /// Resolve differences from a file.
 ///
-/// CSV with the columns `difference_id` and `resolution`, and optionally `note` and `sp_id`. Other columns and lines without a
+/// CSV with the columns `difference_id` and `resolution`, and optionally `note` and `sp_id`. A resolution may be
+/// given by its Chinese label. Other columns and lines without a
 /// resolution are skipped. At most 20 000 lines and 8 MiB. After a 503 or 504, send it again with the same idempotency
 /// key.
 #[utoipa::path(

@@ -40,9 +40,7 @@ impl Fixture {
         let terms = Agreement { authority: Authority::Theirs, approval_from: Money::yuan(2), ..usual };
         let shown = site.agree(terms).await;
         assert!(shown.contains(">first<"), "the merchant's name: {shown}");
-        assert!(
-            shown.contains("Approval threshold</th><td></td><td data-head=\"Proposed\"><div><span class=\"sum\">¥2.00")
-        );
+        assert!(crate::pages::tasks::change_rows(&shown).iter().any(|row| row == &["Approval threshold", "¥2.00"]));
 
         let product = site.upload(sp, "tea <b>", "zhu").await;
         site.node
@@ -288,11 +286,9 @@ async fn statement_entry_is_applied_undone_and_returned_with_a_checker() {
     checker.approve(&site.pending_requests()[0]).await;
     assert_eq!(fixture.suspense(), 700);
 
-    let path = format!("{page}/return");
-    maker.assert_contains(&page, &[&path]).await;
-    let fields =
-        [("unapplied", "700"), ("name", "Li"), ("bank", "ICBC"), ("number", "622200005678"), ("note", "stray")];
-    maker.submit(&page, &path, &fields).await;
+    let link = format!("/tasks/return_receipt?id={id}&amount_fen=700");
+    maker.assert_contains(&page, &[&link.replace('&', "&#38;")]).await;
+    maker.edit(&link, &[("name", "Li"), ("bank", "ICBC"), ("number", "622200005678"), ("note", "stray")]).await;
     let shown = checker.assert_contains(QUEUE, &["Return to sender", ">Li<", ">ICBC<", "622200005678", &page]).await;
     assert!(!shown.contains("return_to") && !shown.contains("statement_entry"), "{shown}");
     checker.approve(&site.pending_requests()[0]).await;
@@ -307,7 +303,7 @@ async fn difference_csv_import_reports_each_row() {
     let empty = maker.assert_contains("/finance/differences.csv?class=amount_differs&status=all", &[]).await;
     let mut rows = csv::Reader::from_reader(empty.as_bytes());
     let column = rows.headers().unwrap().iter().position(|head| head == "difference_id").unwrap();
-    let filled = rows.records().map(|row| format!("{},claim,by the contract\n", &row.unwrap()[column]));
+    let filled = rows.records().map(|row| format!("{},追讨,by the contract\n", &row.unwrap()[column]));
     let filled = format!("difference_id,resolution,note\n{}", filled.collect::<String>());
 
     // Of the two items, only the debit can be claimed.
@@ -357,30 +353,36 @@ async fn upload_needs_csrf_token_and_validation_stores_nothing() {
 async fn manual_entry_and_chart_change_reach_the_vouchers_after_approval() {
     let (site, _) = staff::site().await;
     let (mut maker, mut checker) = (site.staff_user("cai").await, site.staff_user("jin").await);
-    let (entries, chart) = ("/finance/ledger/entries", "/finance/ledger/chart");
+    let entries = "/finance/ledger/entries";
     let entry = |credit: &'static str| {
         [
             ("memo", "VAT"),
-            ("line", "debit_fen:fee_income"),
-            ("amount", "1,200.50"),
-            ("line", "credit_fen:output_vat"),
-            ("amount", credit),
+            ("lines.0.account", "fee_income"),
+            ("lines.0.debit_fen", "1,200.50"),
+            ("lines.1.account", "output_vat"),
+            ("lines.1.credit_fen", credit),
         ]
     };
-    maker.submit(entries, entries, &entry("1")).await.assert_error(422, "journal_entry_unbalanced");
-    maker.submit(entries, entries, &entry("1200.5")).await;
-    maker.submit(chart, chart, &[("account", "fee_income"), ("ledger_code", "6021"), ("name", "Fees")]).await;
+    maker.edit("/tasks/post_journal_entry", &entry("1")).await.assert_error(400, "journal_entry_unbalanced");
+    maker.edit("/tasks/post_journal_entry", &entry("1200.5")).await;
+    let row = [("ledger_code", "6021"), ("ledger_name", "Fees")];
+    maker.edit("/tasks/set_chart_of_accounts?account=fee_income", &row).await;
     let shown = checker.assert_contains(QUEUE, &["¥1,200.50</span><small>Output VAT", "Fee income · Code"]).await;
     assert!(!shown.contains("fee_income"), "{shown}");
     for request in site.pending_requests() {
         checker.approve(&request).await;
     }
-    maker.assert_contains(entries, &["VAT", "/reversal"]).await;
+    maker.assert_contains(entries, &["VAT", "/tasks/reverse_journal_entry?id="]).await;
     maker
         .assert_contains(&format!("{entries}?sort=-5&format=csv"), &["Output VAT ¥1,200.50", ",1200.50,cai,jin"])
         .await;
     maker.assert_contains("/finance/ledger", &["22210102"]).await;
     maker.assert_contains("/finance/ledger/vouchers", &["6021,Fees", "1200.50,0.00,CNY,cai,jin"]).await;
+
+    let id = site.node.context.replica.read(|state| state.journal_entries().next().unwrap().id);
+    maker.edit(&format!("/tasks/reverse_journal_entry?id={id}"), &[("memo", "wrong month")]).await;
+    checker.approve(&site.pending_requests()[0]).await;
+    assert!(!maker.assert_contains(entries, &["wrong month", "Reversed by"]).await.contains("/tasks/reverse"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -445,6 +447,7 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
         for page in &pages {
             let text = auditor.assert_contains(page, &[word]).await;
             assert!(!text.contains("method=\"post\" action=\"/finance"), "{page} has a form: {text}");
+            assert!(!text.contains("href=\"/tasks/"), "{page} has a task: {text}");
         }
     }
     auditor.assert_contains("/finance/reports/file?report=trial-balance", &["suspense"]).await;

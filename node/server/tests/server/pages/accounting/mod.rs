@@ -2,5 +2,6 @@
 
 mod finance;
 mod statistics;
+mod terms;
 
 use super::*;
