@@ -158,7 +158,14 @@ impl Layout {
     /// Gives the page the request id of the submitted `form`, unless `problem` settles the request. That attempt or an
     /// earlier one may have succeeded, so the next must have the same idempotency key.
     pub fn keep_request_id(&mut self, form: &Fields, problem: Option<&ApiProblem>) {
-        if let Some(id) = form.non_empty("request_id").filter(|_| problem.is_some_and(is_unsettled)) {
+        if problem.is_some_and(is_unsettled) {
+            self.reuse_request_id(form);
+        }
+    }
+
+    /// Gives the page the request id of the submitted `form`.
+    pub(crate) fn reuse_request_id(&mut self, form: &Fields) {
+        if let Some(id) = form.non_empty("request_id") {
             // A second form of a page appends `-` and its name.
             id.split_once('-').map_or(id, |(id, _)| id).clone_into(&mut self.request_id);
         }

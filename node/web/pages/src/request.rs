@@ -128,6 +128,8 @@ pub struct PageRequest {
     /// True if the browser sent no cookies.
     without_cookies: bool,
     cookies: Vec<HeaderValue>,
+    /// The record and the subscriber that the audit records of reads name, if the path does not say.
+    pub(crate) about: Option<Box<(String, Option<Msisdn>)>>,
     /// Audit records that must be stored before the response is sent.
     pub(crate) pending_audit: Arc<parking_lot::Mutex<Vec<AuditEvent>>>,
 }
@@ -238,6 +240,7 @@ impl PageRequest {
             without_cookies: cookies_of(headers).next().is_none(),
             cookies: Vec::new(),
             is_for_merchants: false,
+            about: None,
             pending_audit: Arc::default(),
         };
         if new_guest {

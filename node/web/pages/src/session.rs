@@ -148,6 +148,16 @@ impl SessionKeys {
         is_same(self.form_token(session).as_bytes(), token.as_bytes())
     }
 
+    /// Returns the MAC of `values` that a form of `task` carries in a hidden field.
+    pub(crate) fn values_mac(&self, task: &str, values: &str) -> String {
+        short_mac(&self.forms, &[b"values\n", task.as_bytes(), b"\n", values.as_bytes()])
+    }
+
+    /// Returns true if `mac` is the [`Self::values_mac`] of `values`.
+    pub(crate) fn verify_values(&self, task: &str, values: &str, mac: &str) -> bool {
+        is_same(self.values_mac(task, values).as_bytes(), mac.as_bytes())
+    }
+
     /// Derives the idempotency key of a form submission. Keys of different users never collide.
     pub fn idempotency_key(&self, user: &str, form: &str) -> String {
         short_mac(&self.requests, &[user.as_bytes(), b"\n", form.as_bytes()])

@@ -83,7 +83,10 @@ fn account_of(state: &State, msisdn: Msisdn, kind: AccountKind) -> Option<String
 }
 
 fn wallet_of(scope: &Scope<'_>, number: &str) -> Result<String, FormError> {
-    let read = |state: &State| account_of(state, Msisdn::parse_lenient(number)?, AccountKind::StoredValue);
+    let msisdn = Msisdn::parse_lenient(number);
+    // The result tells the agent whether this number has a wallet.
+    msisdn.into_iter().for_each(|msisdn| scope.request.audit_subscriber_read(msisdn));
+    let read = |state: &State| account_of(state, msisdn?, AccountKind::StoredValue);
     scope.request.read_local(Permission::BalanceClaim, read).ok_or_else(|| {
         let text = scope
             .lang

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use mpss_client::approvals::ApprovalChange;
 use mpss_domain::ApprovalId;
+use mpss_domain::base::ids::AnyId;
 use serde_json::Value;
 
 use super::document::{get, is_same, plain};
@@ -21,7 +22,8 @@ struct Found<'a> {
     input: &'a Input,
     /// The labels of the rows that contain the value, and then its own.
     labels: Vec<String>,
-    group: &'a str,
+    /// The heading of its group, and the ids of the records that `labels` name.
+    captions: Vec<String>,
     /// Sorts values into the order of the form.
     position: Vec<usize>,
 }
@@ -45,14 +47,18 @@ fn find_in<'a>(scope: &Scope<'_>, input: &'a Input, path: &str, document: &Value
     let names = || [Some(&input.name), input.recorded_as.as_ref()].into_iter().flatten();
     let rest = names().find_map(|name| path.strip_prefix(name.as_str())?.strip_prefix('.'));
     match &input.kind {
-        Kind::Group { inputs, .. } => Some(Found { group: label, ..find(scope, inputs, path, document)? }),
+        Kind::Group { inputs, .. } => {
+            let mut found = find(scope, inputs, path, document)?;
+            found.captions.insert(0, label.to_owned());
+            Some(found)
+        }
         Kind::Hidden | Kind::Fixed(_) | Kind::File | Kind::Attachment => None,
         _ if names().any(|name| name == path) => {
-            Some(Found { input, labels: vec![label.to_owned()], group: "", position: Vec::new() })
+            Some(Found { input, labels: vec![label.to_owned()], captions: Vec::new(), position: Vec::new() })
         }
         Kind::Lines(_) | Kind::Checkboxes(_) => {
             let position = vec![rest?.parse().ok()?];
-            Some(Found { input, labels: vec![label.to_owned()], group: "", position })
+            Some(Found { input, labels: vec![label.to_owned()], captions: Vec::new(), position })
         }
         Kind::Rows(rows) => {
             let (row, path) = if rows.is_scalar() {
@@ -73,6 +79,7 @@ fn find_in<'a>(scope: &Scope<'_>, input: &'a Input, path: &str, document: &Value
             found
                 .labels
                 .insert(0, title.into_iter().flatten().fold(label.to_owned(), |all, part| format!("{all} {part}")));
+            found.captions.extend(Some(naming.ids(scope, &name)).filter(|ids| is_named && !ids.is_empty()));
             found.position.insert(0, number.unwrap_or(0));
             Some(found)
         }
@@ -81,6 +88,19 @@ fn find_in<'a>(scope: &Scope<'_>, input: &'a Input, path: &str, document: &Value
 }
 
 impl Input {
+    /// Returns a value in words, above the ids of the records that it names. Names need not be unique, and others may
+    /// have chosen them to look alike.
+    pub(super) fn cell(&self, scope: &Scope<'_>, text: &str) -> Cell {
+        Cell::text(self.describe(scope, text)).caption(self.ids(scope, text))
+    }
+
+    /// Returns the ids that [`Self::describe`] replaces with names.
+    fn ids(&self, scope: &Scope<'_>, text: &str) -> String {
+        let values = text.split(", ").map(|value| value.rsplit_once(':').map_or(value, |(_, id)| id));
+        let ids: Vec<_> = values.filter(|id| id.parse::<AnyId>().is_ok()).collect();
+        if ids.is_empty() || self.describe(scope, text) == text { String::new() } else { ids.join(", ") }
+    }
+
     /// Returns the text of a value, as in an [`ApprovalChange`], in the words of the form.
     pub(super) fn describe(&self, scope: &Scope<'_>, text: &str) -> String {
         let lang = scope.lang;
@@ -114,13 +134,10 @@ impl Task {
                     .or_else(|| find(scope, &self.subjects, &change.field, side))
             });
             let Some((old, new)) = old.zip(new) else { return (vec![usize::MAX], (change, None)) };
-            let before = if is_new { String::new() } else { old.input.describe(scope, &change.before) };
-            let after = new.input.describe(scope, &change.after);
-            let Found { labels, group, position, .. } = if change.after.is_empty() { old } else { new };
-            (
-                position,
-                (change, Some([Cell::text(labels.join(" · ")).caption(group), Cell::text(before), Cell::text(after)])),
-            )
+            let before = if is_new { Cell::text("") } else { old.input.cell(scope, &change.before) };
+            let after = new.input.cell(scope, &change.after);
+            let Found { labels, captions, position, .. } = if change.after.is_empty() { old } else { new };
+            (position, (change, Some([Cell::text(labels.join(" · ")).caption(captions.join(" · ")), before, after])))
         };
         changes.into_iter().map(describe).collect()
     }

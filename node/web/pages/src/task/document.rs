@@ -69,9 +69,14 @@ pub(super) fn encode(value: &Value) -> String {
     BASE64URL_NOPAD.encode(value.to_string().as_bytes())
 }
 
-/// Reverses [`encode`].
+/// Splits a hidden field into its encoded value and the MAC that the page has appended, which may be empty.
+pub(super) fn split_mac(text: &str) -> (&str, &str) {
+    text.split_once('.').unwrap_or((text, ""))
+}
+
+/// Reverses [`encode`], and ignores a MAC.
 pub(super) fn decode(text: &str) -> Option<Value> {
-    serde_json::from_slice(&BASE64URL_NOPAD.decode(text.as_bytes()).ok()?).ok()
+    serde_json::from_slice(&BASE64URL_NOPAD.decode(split_mac(text).0.as_bytes()).ok()?).ok()
 }
 
 impl Rows {

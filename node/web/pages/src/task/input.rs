@@ -263,7 +263,8 @@ impl Input {
         Self { initial, ..self }
     }
 
-    /// Marks an input of an edit that has no value in force and is no change by itself, such as a reason.
+    /// Marks an input of an edit that has no value in force and is no change by itself, such as a reason. A link can
+    /// fill in no other input of an edit.
     pub fn fresh(self) -> Self {
         Self { is_fresh: true, ..self }
     }

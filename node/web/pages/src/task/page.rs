@@ -6,14 +6,15 @@ use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_client::{Request, encoded};
 use mpss_domain::Refusal;
+use mpss_domain::staff::Permission;
 use mpss_http::{ErrorCode, Problem};
 use serde_json::{Value, json};
 
 use super::controls::{ADD_ROW, Controls, REMOVE_ROW};
-use super::document::{decode, encode, get, is_same, plain, remove, set};
+use super::document::{decode, encode, get, is_same, plain, remove, set, split_mac};
 use super::input::{Input, Kind, fields};
 use super::links::BACK;
-use super::reading::{Reader, Texts, fill, fill_row, row_numbers, rows_at};
+use super::reading::{Reader, Texts, fill, fill_row, is_origin_key, row_numbers, rows_at, unit_key};
 use super::submission::{Outcome, PURPOSE, place};
 use super::{File, Scope, Source, TASKS, Task};
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};
@@ -29,6 +30,8 @@ use crate::upload::Upload;
 const OPENED: &str = "opened";
 /// The field in which the user names a subject.
 const FIND: &str = "find";
+/// The error code of a form whose values in force are no longer those with which it was opened.
+const CHANGED_MEANWHILE: &str = "changed_meanwhile";
 /// Maximum size of an attachment, in bytes.
 const FILE_BYTES_MAX: usize = 10 << 20;
 
@@ -43,9 +46,10 @@ fn require_task(request: &PageRequest) -> Result<&'static Task, ErrorPage> {
     request.task(request.id()).ok_or_else(|| request.not_found().into())
 }
 
-async fn show(request: PageRequest) -> PageResult {
+async fn show(mut request: PageRequest) -> PageResult {
     let task = require_task(&request)?;
     let link = task.link(&request.query);
+    request.attribute_reads(task.path(), &link);
     if let Some(subject) = task.missing_subject(&link) {
         return Ok(ask_for_subject(&request, task, &link, subject));
     }
@@ -53,17 +57,17 @@ async fn show(request: PageRequest) -> PageResult {
     let view = View { task, scope: Scope::new(&request, &link, &current) };
     let mut texts = Texts::new();
     fill(&task.inputs, "", &current, &mut texts);
-    // The link may propose values, but not rows.
-    for input in fields(&task.inputs).into_iter().filter(|input| !matches!(input.kind, Kind::Rows(_))) {
-        for (name, text) in
-            texts.iter_mut().filter(|(name, _)| *name == input.key || *name == format!("{}.unit", input.key))
-        {
+    let mut proposed = Vec::new();
+    for input in fields(&task.inputs).into_iter().filter(|input| task.takes_proposal(input)) {
+        for (name, text) in texts.iter_mut().filter(|(name, _)| *name == input.key || *name == unit_key(&input.key)) {
             if request.query.non_empty(name).is_some() {
                 *text = request.query.all(name).join(",");
+                proposed.extend(input.is_shown(&view.scope).then(|| input.label.get(request.lang)));
             }
         }
     }
-    Ok(view.render(Shown::new(texts.into_iter().collect(), task.shown_values(&current))))
+    proposed.dedup();
+    Ok(view.render(Shown { proposed, ..Shown::new(texts.into_iter().collect(), task.shown_values(&current)) }))
 }
 
 /// Asks for a `subject` that the link lacks, or goes on with the one that the user has named.
@@ -98,7 +102,12 @@ async fn submit(mut request: PageRequest) -> PageResult {
             .await
             .map_err(|problem| request.error_page(&problem))?;
     }
+    if !task.has_authentic_values(&request) {
+        let text = request.t("表单已失效，请重新打开。", "This form is no longer valid. Open it again.");
+        return Ok(request.message(StatusCode::BAD_REQUEST, text, ErrorCode::InvalidValue.code()));
+    }
     let link = task.link(&request.form);
+    request.attribute_reads(task.path(), &link);
     if let Some(subject) = task.missing_subject(&link) {
         return Ok(ask_for_subject(&request, task, &link, subject));
     }
@@ -132,10 +141,7 @@ async fn submit(mut request: PageRequest) -> PageResult {
     if !reader.errors.is_empty() {
         return Ok(view.render(Shown { errors: reader.errors, status: StatusCode::BAD_REQUEST, ..shown }));
     }
-    if files.is_empty()
-        && upload.is_none()
-        && let Some(page) = view.compare(&shown.opened, &document)
-    {
+    if let Some(page) = view.compare(&shown.opened, &document, !files.is_empty() || upload.is_some()) {
         return Ok(page);
     }
 
@@ -173,6 +179,28 @@ impl Task {
         let names = self.subjects.iter().chain(hidden).map(|input| input.name.as_str());
         let values = names.map(|name| (name, given.non_empty(name))).chain([(BACK, given.local_path(BACK))]);
         values.filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect()
+    }
+
+    /// Returns `true` if a link may fill in `input`. In an edit, its value would pass for the one in force, and the
+    /// link's author could then approve a change that the maker has not noticed.
+    const fn takes_proposal(&self, input: &Input) -> bool {
+        !matches!(input.kind, Kind::Rows(_) | Kind::Secret) && (input.is_fresh || !self.is_edit())
+    }
+
+    /// Appends a MAC to the encoded values of a hidden field.
+    fn with_mac(&self, request: &PageRequest, text: &str) -> String {
+        let (values, _) = split_mac(text);
+        format!("{values}.{}", request.portal.session_keys.values_mac(&self.id, values))
+    }
+
+    /// Returns `true` if all values in force that the form carries come from this task's page. They are used without
+    /// checks or limits.
+    fn has_authentic_values(&self, request: &PageRequest) -> bool {
+        let mut carried = request.form.without("").filter(|(name, _)| *name == OPENED || is_origin_key(name));
+        carried.all(|(_, text)| {
+            let (values, mac) = split_mac(text);
+            text.is_empty() || request.portal.session_keys.verify_values(&self.id, values, mac)
+        })
     }
 
     fn missing_subject(&self, link: &Fields) -> Option<&Input> {
@@ -283,6 +311,8 @@ struct Shown {
     is_unchanged: bool,
     /// What another user has changed since the form was opened.
     conflict: Option<Table>,
+    /// The labels of the inputs that the link has filled in.
+    proposed: Vec<&'static str>,
 }
 
 impl Shown {
@@ -295,6 +325,7 @@ impl Shown {
             problem: None,
             is_unchanged: false,
             conflict: None,
+            proposed: Vec::new(),
         }
     }
 }
@@ -319,7 +350,7 @@ impl<'a> View<'a> {
             page.highlight_owner_of(back);
         }
         let named = self.task.subjects.iter().filter_map(|subject| {
-            Some((subject.label.get(lang), Cell::text(subject.describe(&self.scope, link.non_empty(&subject.name)?))))
+            Some((subject.label.get(lang), subject.cell(&self.scope, link.non_empty(&subject.name)?)))
         });
         let named: Vec<_> = named.collect();
         if !named.is_empty() {
@@ -330,10 +361,10 @@ impl<'a> View<'a> {
 
     /// Returns the form again if `document` changes nothing, or if another user has changed the values since they were
     /// `opened`.
-    fn compare(&self, opened: &Value, document: &Value) -> Option<Response> {
+    fn compare(&self, opened: &Value, document: &Value, has_file: bool) -> Option<Response> {
         let Self { task, scope } = self;
         if scope.current.is_null() {
-            return None;
+            return (!opened.is_null()).then(|| self.report_removal());
         }
         let latest = task.shown_values(scope.current);
         let mut merged = task.starting_values(scope.current);
@@ -344,7 +375,7 @@ impl<'a> View<'a> {
             Kind::Fixed(ref value) => ![value, &Value::Null].contains(&get(scope.current, &input.name)),
             _ => false,
         });
-        let is_unchanged = !has_other_change && is_same(&task.shown_values(&merged), &latest);
+        let is_unchanged = !has_file && !has_other_change && is_same(&task.shown_values(&merged), &latest);
         if !is_unchanged && is_same(opened, &latest) {
             return None;
         }
@@ -366,17 +397,34 @@ impl<'a> View<'a> {
             );
             let headings = scope.lang.t(["您打开时", "现在"], ["When you opened the form", "Now"]);
             shown.conflict = Some(task.change_table(scope, [opened, &latest], headings));
-            shown.errors = vec![FormError::new("", text, "changed_meanwhile")];
+            shown.errors = vec![FormError::new("", text, CHANGED_MEANWHILE)];
             shown.status = StatusCode::CONFLICT;
         }
         Some(self.render(shown))
+    }
+
+    /// Returns the page that says that the record has been removed since its form was opened.
+    fn report_removal(&self) -> Response {
+        let text = self.scope.lang.t(
+            "您填写期间，该记录已被他人删除或停用，本次未提交。",
+            "Another user removed or revoked this record while you were editing, so nothing was submitted.",
+        );
+        self.page().render_with(StatusCode::CONFLICT, Some(FormError::new("", text, CHANGED_MEANWHILE)))
     }
 
     fn render(&self, shown: Shown) -> Response {
         let Self { task, scope } = self;
         let Scope { request, lang, link, current } = *scope;
         let mut page = self.page();
-        page.layout.keep_request_id(&request.form, shown.problem.as_ref());
+        match &shown.problem {
+            Some(problem) => page.layout.keep_request_id(&request.form, Some(problem)),
+            // Nothing was sent now, but an earlier submission may have an unknown outcome.
+            None => page.layout.reuse_request_id(&request.form),
+        }
+        // The preface, the options and even the choice of inputs may say something about the subscriber.
+        if let Some(msisdn) = request.customer().filter(|_| request.can(Permission::SubscriberRead)) {
+            request.audit_subscriber_read(msisdn);
+        }
         if shown.is_unchanged {
             page.status(
                 lang.t(
@@ -390,13 +438,25 @@ impl<'a> View<'a> {
         task.intro.iter().for_each(|intro| page.paragraph(intro.get(lang)));
         task.preface.iter().for_each(|add| add(&mut page, scope));
         task.warning.iter().for_each(|warning| page.note(warning.get(lang)));
+        if !shown.proposed.is_empty() {
+            let labels = shown.proposed.join(lang.t("、", ", "));
+            page.note(&lang.t(
+                format!("以下各项已按链接预先填写，提交前请核对：{labels}。"),
+                format!("The link has filled in these fields, so check them before you submit: {labels}."),
+            ));
+        }
 
         let has_file = task.count(|kind| matches!(kind, Kind::File | Kind::Attachment)) > 0;
         let form = Form::post(task.path() + if has_file { "/upload" } else { "" }).of_task();
         let form = link.without("").fold(form, |form, (name, value)| form.hidden_as(name, value));
-        let form = form.hidden(OPENED, task.is_edit().then(|| encode(&shown.opened)));
+        let form = form.hidden(OPENED, task.is_edit().then(|| task.with_mac(request, &encode(&shown.opened))));
+        let texts = shown.texts.without("").map(|(name, text)| {
+            let is_origin = is_origin_key(name) && !text.is_empty();
+            (name.to_owned(), if is_origin { task.with_mac(request, text) } else { text.to_owned() })
+        });
+        let texts: Fields = texts.collect();
         let mut controls =
-            Controls { scope: *scope, texts: &shown.texts, errors: &shown.errors }.fields(&task.inputs, "", current);
+            Controls { scope: *scope, texts: &texts, errors: &shown.errors }.fields(&task.inputs, "", current);
         let needs_approval = request.principal.as_deref().is_some_and(|user| task.operation.needs_approval(user));
         if needs_approval
             && !fields(&task.inputs).iter().any(|input| ["reason", "note", "memo"].contains(&input.name.as_str()))
@@ -408,7 +468,7 @@ impl<'a> View<'a> {
         }
         let label = match &task.submit {
             Some(label) => label.get(lang),
-            None if needs_approval => lang.t("提交复核", "Request approval"),
+            None if needs_approval || task.is_repeated => lang.t("提交复核", "Request approval"),
             None if task.is_edit() => lang.t("保存", "Save"),
             None => lang.t("提交", "Submit"),
         };

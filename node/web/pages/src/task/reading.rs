@@ -28,6 +28,11 @@ pub(super) fn origin_key(prefix: &str) -> String {
     format!("{prefix}~")
 }
 
+/// Returns `true` if `name` is an [`origin_key`].
+pub(super) fn is_origin_key(name: &str) -> bool {
+    name.ends_with('~')
+}
+
 /// Returns the numbers of the rows of `key`.
 pub(super) fn row_numbers(form: &Fields, key: &str) -> Vec<u16> {
     // Repeated numbers would multiply the rows within rows.
@@ -277,7 +282,8 @@ impl Input {
             Kind::Checkboxes(options) => {
                 let in_force = elements(old);
                 let offered = options.offered(scope, &in_force);
-                let mut chosen: Vec<_> = text.split(',').map(str::trim).collect();
+                let mut seen = BTreeSet::new();
+                let mut chosen: Vec<_> = text.split(',').map(str::trim).filter(|value| seen.insert(*value)).collect();
                 // The values in force keep their order.
                 chosen.sort_by_key(|value| in_force.iter().take_while(|known| known != value).count());
                 chosen.into_iter().map(|value| self.read_option(scope, &offered, value)).collect()

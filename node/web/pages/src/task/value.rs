@@ -29,8 +29,9 @@ const UNBOUNDED: i64 = i32::MAX as i64;
 
 /// Returns `value / scale` as a decimal. The only prime factors of `scale` must be 2 and 5.
 fn decimal(value: i128, scale: i128) -> String {
-    let mut text = format!("{}{}.", if value < 0 { "-" } else { "" }, value.abs() / scale);
-    let mut rest = value.abs() % scale;
+    let scale = scale.unsigned_abs();
+    let mut text = format!("{}{}.", if value < 0 { "-" } else { "" }, value.unsigned_abs() / scale);
+    let mut rest = value.unsigned_abs() % scale;
     while rest > 0 {
         text += &(rest * 10 / scale).to_string();
         rest = rest * 10 % scale;
@@ -253,7 +254,7 @@ mod tests {
         #[test]
         fn quantity_survives_a_round_trip(base in 0..1_000_000_i64, factor in prop::sample::select(vec![1, 100, 60_000, 86_400_000])) {
             let value = json!(base * factor);
-            for input in [yuan("a_fen", "", ""), percent("a", "", ""), duration("a", "", ""), megabytes("a", "", ""), number("a", "", "")] {
+            for input in [yuan("a_fen", "", ""), percent("a", "", "").range(0..=i64::MAX), duration("a", "", ""), megabytes("a", "", ""), number("a", "", "")] {
                 prop_assert_eq!(input.parse(Lang::Chinese, &input.text_of(&value)).ok(), Some(value.clone()));
             }
         }
@@ -271,6 +272,15 @@ mod tests {
             for input in [yuan("a", "", ""), percent("a", "", ""), duration("a", "", ""), time("a", "", ""), day("a", "", "")] {
                 prop_assert!(input.parse(Lang::Chinese, &text).err().is_none_or(|error| error.text.ends_with('。')));
             }
+        }
+    }
+
+    #[test]
+    fn smallest_integer_is_shown_without_overflow() {
+        let text = i128::MIN.to_string();
+        for input in [yuan("a", "", ""), percent("a", "", ""), duration("a", "", ""), megabytes("a", "", "")] {
+            assert!(input.text_of(&json!(text)).starts_with('-'));
+            assert!(input.words(Lang::Chinese, &text).contains('-'));
         }
     }
 
