@@ -5,10 +5,12 @@ use mpss_corporate::pages::staff::approval as corporate;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::Cell;
 use mpss_pages::field_labels;
+use mpss_pages::labelled::{self, Selectable};
 use mpss_pages::labels::{label, province_name};
 use mpss_pages::lang::Lang;
 use mpss_pages::terms::term;
 use mpss_routing::plan_file::operator_name;
+use mpss_values as values;
 
 /// Returns one fact of the identity check that a request relies on, in words.
 fn identity_check(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
@@ -78,10 +80,78 @@ fn import_label(lang: Lang, field: &str) -> &str {
     }
 }
 
+/// The fields whose values are names of the API.
+const CHOICES: [&str; 7] = ["action", "kind", "mode", "party", "reason", "severity", "status"];
+
+/// The enumerations of those fields that [`label`] does not know.
+const TYPES: &[labelled::Options] = &[
+    values::WorkOrderKind::options,
+    values::DisputeReason::options,
+    values::DisputeParty::options,
+    values::RiskCaseStatus::options,
+    values::BlocklistTargetKind::options,
+    values::BlocklistMode::options,
+];
+
+/// Their values that only audit records show, each in Chinese and in English.
+const WORDS: &[(&str, &str, &str)] = &[
+    ("reply", "答复", "Reply"),
+    ("ask_customer", "请用户补充材料", "Ask the customer"),
+    ("ask_merchant", "询问商户", "Ask the merchant"),
+    ("note", "内部备注", "Internal note"),
+    ("record_call", "登记通话", "Record a call"),
+    ("attach", "添加附件", "Attach a file"),
+    ("assign", "指定处理人", "Assign"),
+    ("link", "添加关联", "Add a link"),
+    ("move", "转交", "Move"),
+    ("escalate", "升级至二线", "Escalate"),
+    ("pick_up", "接单", "Pick up"),
+    ("return", "退回一线", "Return to the first line"),
+    ("answer", "答复", "Answer"),
+    ("solve", "办结", "Solve"),
+    ("close", "关闭", "Close"),
+    ("accept", "接受争议", "Accept the claim"),
+    ("comment", "补充说明", "Comment"),
+    ("appeal", "申诉", "Appeal"),
+    ("withdraw", "撤回", "Withdraw"),
+    ("freeze", "冻结", "Freeze"),
+    ("unfreeze", "解冻", "Unfreeze"),
+    ("suspend", "停用", "Suspend"),
+    ("ignore", "暂不监测", "Ignore"),
+    ("device", "收银设备", "Device"),
+    ("portal", "网页收银台", "Web till"),
+    ("sign", "收款码", "Printed sign"),
+    ("critical", "紧急", "Critical"),
+    ("major", "重要", "Major"),
+    ("minor", "次要", "Minor"),
+    ("warning", "提示", "Warning"),
+];
+
+/// Like [`term`], with words for booleans and for the values of [`CHOICES`].
+fn in_words(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
+    let word = |text: &str| match text {
+        "true" => Some(lang.t("是", "Yes").to_owned()),
+        "false" => Some(lang.t("否", "No").to_owned()),
+        _ if CHOICES.contains(&change.field.as_str()) => {
+            let own = WORDS.iter().find(|(known, ..)| *known == text).map(|(_, zh, en)| lang.t(*zh, *en));
+            Some(own.or_else(|| labelled::find(lang, text, TYPES)).unwrap_or_else(|| label(lang, text)).to_owned())
+        }
+        _ => None,
+    };
+    let [name, before, after] = term(lang, change);
+    [
+        field_labels::find(lang, &format!("{action}/{}", change.field)).map_or(name, Cell::text),
+        word(&change.before).map_or(before, Cell::text),
+        word(&change.after).map_or(after, Cell::text),
+    ]
+}
+
 /// Returns the field, the old value and the new value of a change that needs the permission called `action`.
 pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
     match Permission::from_name(action) {
-        Some(Permission::PolicySet | Permission::PolicyPublish | Permission::ProductUpload) => term(lang, change),
+        Some(Permission::PolicySet | Permission::PolicyPublish | Permission::ProductUpload) => {
+            in_words(lang, action, change)
+        }
         Some(
             Permission::IdentityCheck
             | Permission::LossLift
@@ -101,7 +171,7 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
         Some(Permission::OrderRefund) if change.field == "amount" => {
             [&field_labels::label(lang, &change.field), &change.before, &change.after].map(Cell::text)
         }
-        _ => term(lang, change),
+        _ => in_words(lang, action, change),
     }
 }
 
@@ -118,6 +188,16 @@ mod tests {
         assert_eq!(shown("lines", "1330000-1330009 51 \"ChinaMobile\"")[2], "1330000-1330009 四川 (中国移动)");
         assert_eq!(shown("kept_blocks", "1898000 51: 44, and 11 more")[2], "1898000 四川（44 户）、另有 11 项");
         assert_eq!(shown("silent_provinces", "44, 51")[2], "广东、四川");
+    }
+
+    #[test]
+    fn undeclared_choice_is_shown_in_words_and_free_text_as_it_is() {
+        let shown = |field: &str, after: &str| {
+            let change = ApprovalChange { field: field.into(), before: String::new(), after: after.into() };
+            cells(Lang::Chinese, "terminal.register", &change).map(|cell| cell.plain_text())
+        };
+        assert_eq!(shown("kind", "sign"), ["类型", "", "收款码"]);
+        assert_eq!(shown("name", "sign"), ["名称", "", "sign"]);
     }
 
     #[test]

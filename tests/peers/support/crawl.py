@@ -23,7 +23,9 @@ def shape_of(url):
     """Returns what the pages of one kind have in common: the path without ids, and the names of the parameters."""
     parts = urllib.parse.urlsplit(url)
     path = re.sub(r"[^/]*\d[^/]*", "*", parts.path)
-    return path, tuple(sorted({name for name, _ in urllib.parse.parse_qsl(parts.query)}))
+    names = {name for name, _ in urllib.parse.parse_qsl(parts.query)}
+    # Exports are limited per hour, so a page's file counts once, with any filters.
+    return path, ("format",) if "format" in names else tuple(sorted(names))
 
 
 def language_faults(page):
@@ -64,7 +66,7 @@ def crawl(first_url, pages_per_shape=1):
             page = lxml.html.fromstring(response.text)
             for fault in language_faults(page):
                 faults.setdefault(fault, response.url)
-            for href in page.xpath("//a[not(@lang)]/@href"):
+            for href in page.xpath("//a[not(@lang or contains(@href, 'lang='))]/@href"):
                 link = urllib.parse.urldefrag(urllib.parse.urljoin(response.url, href)).url
                 if link.startswith(origin) and link not in queued and shapes[shape_of(link)] < pages_per_shape:
                     queued.add(link)

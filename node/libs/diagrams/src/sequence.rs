@@ -364,8 +364,11 @@ impl Drawing<'_> {
                 Some(Event::Banner(kind, text)) => self.banner(&mut drawing, row, *kind, text),
                 None => {
                     drawing.line("silence", (0, row.y), (self.width, row.y));
-                    let later = self.captions.pick("之后 later", "之后", "later");
-                    let label = format!("⋮ {} {later}", numbers::length(row.until_ms - row.at_ms));
+                    let later = self.captions.pick(" 之后 later", "之后", " later");
+                    let units = [(" ms", " 毫秒"), (" min", " 分"), (" s", " 秒"), (" h", " 小时")];
+                    let translate = |text: String, (en, zh)| text.replace(en, self.captions.pick(en, zh, en));
+                    let length = units.into_iter().fold(numbers::length(row.until_ms - row.at_ms), translate);
+                    let label = format!("⋮ {length}{later}");
                     drawing.text("say t", (8, row.y + 4), &label);
                 }
             }
@@ -521,7 +524,7 @@ mod tests {
         let at_ms = 1_795_000_000_045;
         let events = vec![(at_ms, message(0, 1, "扣款", Some(0))), (at_ms + 60_000, message(1, 2, "发货", None))];
         let html = diagram(events).to_html_with(Captions::Chinese);
-        assert!(html.contains(">11-18 19:06:40.045</text>") && html.contains(">⋮ 60.0 s 之后</text>"), "{html}");
+        assert!(html.contains(">11-18 19:06:40.045</text>") && html.contains(">⋮ 60.0 秒之后</text>"), "{html}");
         for english in ["later", "seconds", "participants", "arrived", "style="] {
             assert!(!html.contains(english), "{english}: {html}");
         }

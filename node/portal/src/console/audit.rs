@@ -89,6 +89,9 @@ fn translated(lang: Lang, text: &str) -> &str {
 
 /// Returns the message of an error code.
 fn refusal_text(lang: Lang, code: &str) -> String {
+    if code == "rejected" {
+        return lang.t("被驳回或撤回", "rejected").to_owned();
+    }
     let general =
         || ErrorCode::ALL.iter().find(|known| known.code() == code).map(|known| ApiProblem::from(*known).detail_zh);
     let refusal = Refusal::LIST.iter().find(|refusal| refusal.code == code).map(|refusal| refusal.zh.to_owned());
@@ -116,13 +119,15 @@ impl Record {
 
     /// Returns what the record is about, by name. The action already says which endpoint was read.
     fn objects(&self, request: &PageRequest) -> String {
-        let is_endpoint =
-            |about: &str| about.contains('_') && about.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
+        let is_endpoint = |about: &str| {
+            about.starts_with('/')
+                || about.contains('_') && about.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')
+        };
         // The name of a user, a token or a channel could be mistaken for another kind of object. An export is verbatim.
         if ["user.", "token.", "channel."].iter().any(|start| self.action.starts_with(start)) || request.wants_csv() {
             return self.about.join(" · ");
         }
-        let shown = self.about.iter().filter(|about| self.outcome != "read" || !is_endpoint(about));
+        let shown = self.about.iter().filter(|about| self.outcome == "refused" || !is_endpoint(about));
         let names = shown.map(|about| match subjects::name(request, about) {
             // Two records may have one name.
             name if name != *about && about.parse::<AnyId>().is_ok() => format!("{name} ({about})"),
@@ -148,6 +153,12 @@ impl Record {
         let shown = changes.iter().take(CHANGES_MAX).map(|(change, declared)| {
             let cells = declared.clone().unwrap_or_else(|| change_cells::cells(lang, &self.action, change));
             let [name, before, after] = cells.map(|cell| cell.plain_text());
+            let is_object = matches!(change.field.as_str(), "product_id" | "sp_id" | "caller" | "from" | "object");
+            let [before, after] =
+                [before, after].map(|text| match is_object && declared.is_none() && !request.wants_csv() {
+                    true => subjects::name(request, &text).replace('`', ""),
+                    false => text,
+                });
             match (before.is_empty(), after.is_empty()) {
                 (true, _) => format!("{name}: {after}"),
                 (false, true) => format!("{name}: {before} → {}", lang.t("无", "none")),

@@ -36,7 +36,9 @@ pub(super) async fn of_merchant(request: PageRequest) -> PageResult {
 }
 
 async fn show(request: &PageRequest, path: &'static str) -> PageResult {
-    let console = Console::open(request, Permission::ProductRead).await?;
+    // The state supplies only names. The rows come from the API.
+    let names = if path == ORDERS { Permission::ProductRead } else { Permission::SpOwn };
+    let console = Console::open(request, names).await?;
     let sp = request.own_sp().or_else(|| merchant_named(&console.state, request.query.get("sp").trim()));
     let sp_id = sp.map(|sp| sp.to_string());
     let value = |name: &'static str| {

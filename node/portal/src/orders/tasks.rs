@@ -7,8 +7,7 @@ use mpss_pages::task::input::{choice, hidden, text, yuan};
 use mpss_pages::task::{Options, Scope, Task};
 use mpss_values::{OrderStatus, ShipmentStatus};
 
-/// Names the order, unless another province has it or it is evicted. The buyer is left out, because this read is not
-/// audited.
+/// Names the order, unless another province has it or it is evicted.
 fn add_order(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
     let request = scope.request;
     let id = scope.link.get("id");
@@ -17,6 +16,7 @@ fn add_order(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
         let order = state.order(id.parse().ok()?).filter(|order| request.own_sp().is_none_or(|own| own == order.sp))?;
         Some([
             (request.t("商品", "Product"), Cell::text(&state.terms_of(order)?.title)),
+            (request.t("买家", "Buyer"), Cell::text(order.msisdn.masked())),
             (request.t("订单金额", "Amount of the order"), Cell::yuan(order.amount)),
             (request.t("已退款", "Refunded"), Cell::yuan_if_any(order.refunded)),
         ])

@@ -73,10 +73,12 @@ pub fn role_name(lang: Lang, role: Role) -> &'static str {
     lang.t(zh, en)
 }
 
-/// Returns the label of a purchase's result, which may be a refusal code.
+/// Returns the label of a purchase's result, which may be a refusal code. A refusal loses its advice to the buyer.
 pub fn result_name(lang: Lang, result: &str) -> &str {
     let refusal = Refusal::LIST.iter().find(|refusal| refusal.code == result);
-    refusal.map_or_else(|| label(lang, result), |refusal| lang.t(refusal.zh, refusal.en))
+    let Some(refusal) = refusal else { return label(lang, result) };
+    let (text, advice) = lang.t((refusal.zh, "，请"), (refusal.en, ". "));
+    text.split(advice).next().unwrap_or(text).trim_end_matches('.')
 }
 
 const LABELS: &[(&str, &str, &str)] = &[

@@ -62,6 +62,7 @@ const WORDS: &[(&str, &str, &str)] = &[
     ("port-file", "携号转网文件", "Port file"),
     ("availability", "坐席状态", "Availability"),
     ("blocklist", "黑名单", "Blocklist"),
+    ("cdr-file", "话单文件", "CDR file"),
     ("cdr-files", "话单文件", "CDR files"),
     ("chart-of-accounts", "会计科目表", "Chart of accounts"),
     ("deliveries", "发货", "Deliveries"),

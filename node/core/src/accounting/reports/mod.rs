@@ -118,7 +118,9 @@ impl Report {
                 return Ok(from_balances::trial_balance(context, state, period, scope.unit, writer));
             }
             Source::AccountBalances => return from_balances::account_balances(context, &state, period, writer).await,
-            Source::BankReconciliation => return Box::pin(bank_reconciliation::csv(context, &state, period.to, writer)).await,
+            Source::BankReconciliation => {
+                return Box::pin(bank_reconciliation::csv(context, &state, period.to, writer)).await;
+            }
             Source::Ageing => return from_balances::ageing(context, &state, period.to, writer).await,
             Source::Rows(_) if period.from.max(state.first_ledger_day()) < state.rows_retained_from() => {
                 return Err(RequestError::refused(Refusal::PeriodNotRetained));

@@ -153,6 +153,12 @@ async fn figures_lead_to_their_orders_and_each_role_sees_only_its_part() {
     let (link, figure) = link_with(&finance.get("/overview").await.text, &["status=failed"]);
     assert!(figure.contains(">3<"), "{figure}");
     finance.assert_contains(&link, &["Rows: 3.", "Refused without an order"]).await;
+    for rows in "day hour sp product serving home scope channel account application result".split(' ') {
+        let page = finance.get(&format!("/statistics?rows={rows}")).await.text;
+        let (link, figure) = link_with(&page, &["status=failed"]);
+        let count = figure.split(['<', '>']).find(|part| part.parse::<u32>().is_ok()).expect(&figure);
+        finance.assert_contains(&link, &[&format!("Rows: {count}.")]).await;
+    }
     finance.assert_contains("/operator/orders?status=in_progress", &["Rows: 1.", &others]).await;
     finance.assert_contains("/operator/orders?min_amount=1.01", &["No matching orders"]).await;
     finance.assert_contains("/operator/orders?sp=first&q=tea", &["Rows: 4<"]).await;
@@ -183,7 +189,7 @@ async fn orders_selected_in_the_list_are_counted_and_summed_before_their_refund(
     let has_checkbox = |id: OrderId| list.contains(&format!("name=\"id\" value=\"{id}\""));
     assert_eq!([sold[0], sold[1], refused].map(has_checkbox), [true, true, false], "{list}");
     let one = agent.assert_contains(&format!("{INCIDENTS}?id={}&id={refused}", sold[0]), &["¥1.00"]).await;
-    assert!(!one.contains(&refused.to_string()), "{one}");
+    assert!(one.contains(&format!("name=\"order_ids\" value=\"{}\"", sold[0])), "{one}");
 
     let (all, _) = link_with(&list, &["matching=true"]);
     let ids = format!("{} {}", sold[1], sold[0]);

@@ -143,7 +143,7 @@ async fn merchant_sees_only_own_products_and_orders() {
     let orders = browser.get("/sp/orders").await.text;
     let id = |path: &str| path.rsplit('/').next().unwrap().to_owned();
     assert!(orders.contains(&id(&first)) && !orders.contains(&id(&second)), "{orders}");
-    assert!(orders.split_once("class=\"total\"").unwrap().1.contains('¥'), "{orders}");
+    assert!(orders.contains("Rows: 1<"), "{orders}");
     assert!(!orders.contains(&local(1).to_string()), "the buyer's number is masked");
     assert!(!browser.get("/sp/orders?status=refunded").await.text.contains(&id(&first)));
     assert!(!browser.get("/sp/orders?to=2020-01-01").await.text.contains(&id(&first)));

@@ -75,7 +75,7 @@ impl AccessCheck<'_> {
                 || self.operation.id == "list_disputes"
                 || self.operation.permissions == [Permission::ApprovalRead]
                 // The handler lists only the caller's own.
-                || self.operation.permissions == [Permission::WorkOrderRead]
+                || matches!(self.operation.permissions, [Permission::WorkOrderRead | Permission::OrderList])
                 // The handler restricts the figures to the caller's SP.
                 || self.operation.permissions == [Permission::StatisticsRead]
                 || self.operation.id == "get_session");

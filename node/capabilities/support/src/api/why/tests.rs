@@ -74,7 +74,7 @@ const OF_OTHER_OPERATIONS: &[&str] = &[
     // Staff and operation.
     "plan_not_newer policy_not_newer not_permitted decided_by_maker checker_in_makers_province transfer_not_overdue
      nothing_quarantined province_closed province_not_closed
-     approval_not_found approval_decided
+     approval_not_found approval_decided approval_outdated
      approval_expired maker_lost_permission conflict_of_interest user_not_found token_not_found name_taken
      roles_conflict invitation_unknown sign_in_refused second_node_needed audit_log_diverged
      own_province province_not_disconnected",
