@@ -91,8 +91,8 @@ impl Step {
                 "The merchant or a reviewer adds it. It is published after another user's review.",
             ),
             Self::Sale => lang.t(
-                "用本人手机号在用户商城购买该商品，交易成功后可在订单页退款。",
-                "Buy the product in the shop with your own number. You can then refund it on the order's page.",
+                "用本人手机号在用户商城购买该商品，商户系统确认发货即完成。之后可在订单页退款。",
+                "Buy the product in the shop with your own number, and have the merchant's system deliver it. It can then be refunded.",
             ),
         }
     }

@@ -139,7 +139,7 @@ pub(crate) fn start<'a>(console: &Console<'a>, product: &Product) -> PageBuilder
         ]);
     }
     page.facts(facts);
-    if row.status == ProductStatus::InReview && is_uploader(request, &row) {
+    if row.status == ProductStatus::InReview && request.can(Permission::ProductReview) && is_uploader(request, &row) {
         page.note(
             lang.t(
                 "商品由您提交，须由其他审核员审核。",

@@ -2,7 +2,8 @@
 
 use axum::response::Response;
 use mpss_api::ApiProblem;
-use mpss_client::{CheckTicketRequest, Request};
+use mpss_client::endpoints;
+use mpss_core::caller::Caller;
 use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::products::Application;
 use mpss_domain::staff::Permission;
@@ -11,7 +12,6 @@ use mpss_pages::builder::{Cell, Field, Form, PageBuilder};
 use mpss_pages::layout::{FormError, ResultBanner, china_time};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::SP_TICKETS;
-use serde::de::IgnoredAny;
 
 /// One of the merchant's own tickets.
 struct Found {
@@ -43,10 +43,11 @@ async fn find(request: &PageRequest, sp: SpId) -> Result<Option<Found>, ErrorPag
 
 /// Uses the ticket. Sending the same form again succeeds again, so that it can be repeated after a timeout.
 async fn redeem(request: &PageRequest, user: &str, id: TicketId) -> Result<(), ApiProblem> {
-    let body = CheckTicketRequest { code: request.form.get("code").into(), sp_id: None, product_id: None };
     let key = request.idempotency_key(&format!("{user} {id}"))?;
-    let call = Request::<IgnoredAny>::at("POST", &["tickets", "check"]).json(body).with_key(key);
-    request.api().call(call).await.map(drop)
+    let call = endpoints::check_ticket(request.form.get("code")).with_key(key);
+    // The code is the credential, as at a gate. `find` has checked that the ticket is the merchant's own.
+    let gate = request.portal.api.as_caller(Caller::ANONYMOUS, request.address.parse().ok());
+    gate.call(call).await.map(drop)
 }
 
 pub(super) async fn check(request: PageRequest) -> PageResult {

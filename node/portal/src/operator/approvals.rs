@@ -116,9 +116,10 @@ fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
 
 /// Returns what a request is about. A request of account recovery begins with an internal name, which is left out.
 fn about(approval: &ApprovalResponse) -> String {
-    // These are about the one cluster or number plan, which the title names.
-    if let Some(Permission::GroupChange | Permission::PlanInstall | Permission::NumberPort) =
-        Permission::from_name(&approval.permission)
+    // The title says all that their subjects do.
+    if let Some(
+        Permission::GroupChange | Permission::PlanInstall | Permission::NumberPort | Permission::IncidentRefund,
+    ) = Permission::from_name(&approval.permission)
     {
         return String::new();
     }
@@ -134,10 +135,12 @@ fn about(approval: &ApprovalResponse) -> String {
     approval.about.get(usize::from(is_recovery)..).unwrap_or_default().join(" · ")
 }
 
-/// Returns the label of a ledger account for a user who may not read accounting data. The owner stays an id.
+/// Returns the label of a ledger account for a user who may not read accounting data.
 fn account_label(request: &PageRequest, name: &str) -> String {
     match name.split_once(':') {
-        Some((kind, owner)) => format!("{} · {owner}", labelled::account(kind, request.lang)),
+        Some((kind, owner)) => {
+            format!("{} · {}", labelled::account(kind, request.lang), mpss_pages::subjects::name(request, owner))
+        }
         None => labelled::account(name, request.lang).to_owned(),
     }
 }
@@ -153,6 +156,28 @@ fn finance_amount(state: &State, approval: &ApprovalResponse) -> Option<[Money; 
         }
         _ => None,
     }
+}
+
+/// Names the merchant or the lottery that a request is about; `None` for any other request.
+fn describe_merchant(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {
+    use Permission::{DrawCancel, DrawReopen, PoolIn, PoolOut, SpGrade, SpKeySet, SpResume, SpWebhook};
+    let id = approval.about.first()?;
+    let permission = Permission::from_name(&approval.permission)?;
+    request.read_local(Permission::SpRead, |state| {
+        let mut facts = Vec::new();
+        let name = match permission {
+            SpResume | SpWebhook | SpKeySet | SpGrade | PoolIn | PoolOut => state.sp(id.parse().ok()?)?.name.clone(),
+            DrawReopen | DrawCancel => {
+                // The draw is not among the changes of a new closing time.
+                let case = state.approval_request(approval.approval_id.value())?.case(state);
+                facts.push((request.t("期号", "Draw number"), Cell::maybe(case.before["draw_id"].as_str())));
+                let terms = state.product(id.parse().ok()?)?.terms();
+                format!("{} · {}", state.sp(terms.sp)?.name, terms.title)
+            }
+            _ => return None,
+        };
+        Some(Description { subject: Cell::text(name).caption(about(approval)), facts, ..Description::default() })
+    })
 }
 
 /// Describes a request to connect or remove a province; `None` for any other.
@@ -184,7 +209,10 @@ fn add_request(
     approval: &ApprovalResponse,
 ) {
     page.heading(title(request, approval));
-    let plain = || Description { subject: Cell::text(about(approval)), ..Description::default() };
+    let plain = || {
+        let named = describe_merchant(request, approval);
+        named.unwrap_or_else(|| Description { subject: Cell::text(about(approval)), ..Description::default() })
+    };
     let complete = corporate::describe(request, approval)
         .or_else(|| mpss_compliance::pages::describe_request(request, approval))
         .or_else(|| crate::admission::describe_renewal(request, approval))

@@ -103,7 +103,7 @@ async fn admission_leads_from_the_application_to_the_first_sale() {
     finance.follow(path, "set_agreement", &[("settle.delay_days", "2")]).await;
     finance.assert_contains(path, &["Awaits a checker"]).await;
     approve_as(&site, "jin").await;
-    finance.follow(path, "set_fee_plan", &[("rules.0.ppm", "0.6")]).await;
+    finance.follow(path, "set_fee_plan", &[("general.ppm", "0.6")]).await;
     approve_as(&site, "jin").await;
     assert!(!finance.assert_contains("/overview", &[]).await.contains("Set up new merchants"));
 

@@ -108,9 +108,9 @@ fn other_values(control: &Control) -> Vec<String> {
         "time" => vec!["07:45".to_owned()],
         "date" => vec!["2087-05-06".to_owned()],
         "datetime-local" => vec!["2087-05-06T07:45".to_owned()],
-        "textarea" => vec![format!("{value}\n2087-05-06"), format!("{value}\n10.44.9.7")],
-        "tel" => vec![local(77).to_string()],
         "textarea" if value.is_empty() => vec!["1".to_owned(), "2087-05-06".to_owned()],
+        "textarea" => vec![format!("{value}\n2087-05-06"), format!("{value}\n10.44.9.7")],
+        kind if kind == "tel" || control.name == "msisdn" => vec![local(77).to_string()],
         _ => vec![format!("{value}1")],
     };
     all.into_iter().filter(|other| other != value).collect()
@@ -121,6 +121,8 @@ struct Editor<'a> {
     maker: Browser<'a>,
     checkers: Vec<Browser<'a>>,
     faults: Vec<String>,
+    /// The values that the current task has refused, with the error codes.
+    refusals: Vec<String>,
 }
 
 impl Editor<'_> {
@@ -189,12 +191,14 @@ impl Editor<'_> {
                 let shown = ApprovalChange::between([&before, &in_force(&form)]);
                 if response.status.is_client_error() || response.text.contains(UNCHANGED) {
                     assert!(shown.is_empty() && recorded.is_none(), "{link} {name}");
+                    self.refusals.push(format!("{name}={value}: {:?}", between(&response.text, "data-code=\"", "\"")));
                     continue;
                 }
                 // A choice also sets or clears the values that depend on it.
                 let count_max = if control.kind == "select" && has_branches(&form, &name) { usize::MAX } else { 1 };
-                let is_shown =
-                    form.fields().contains(&(&name, value)) || ["decimal", "textarea"].contains(&control.kind.as_str());
+                // Amounts and lines are normalised, and phone numbers masked.
+                let is_shown = form.fields().contains(&(&name, value))
+                    || ["decimal", "textarea", "tel"].contains(&control.kind.as_str());
                 if !is_shown
                     || !(1..=count_max).contains(&shown.len())
                     || recorded.as_ref().is_some_and(|all| all.len() > count_max)
@@ -218,7 +222,7 @@ fn has_branches(form: &HtmlForm, name: &str) -> bool {
 /// Opens each edit that `is_wanted` on every record that it applies to. First it submits the form unchanged, then with
 /// each value changed in turn, and at last unchanged again, when no value has its default.
 async fn check_edits(site: &Site, records: &[String], is_wanted: impl Fn(&Task) -> bool) {
-    let mut editor = Editor { maker: site.browser(), checkers: Vec::new(), faults: Vec::new() };
+    let mut editor = Editor { maker: site.browser(), checkers: Vec::new(), faults: Vec::new(), refusals: Vec::new() };
     let mut makers = Vec::new();
     for name in MAKERS
         .into_iter()
@@ -258,8 +262,12 @@ async fn check_edits(site: &Site, records: &[String], is_wanted: impl Fn(&Task) 
                 break;
             }
         }
+        let refusals = std::mem::take(&mut editor.refusals);
         if changed == 0 {
-            editor.faults.push(format!("{}: nothing was changed in {seen:?}; add a record to this test", task.id()));
+            let id = task.id();
+            editor
+                .faults
+                .push(format!("{id}: nothing was changed in {seen:?}; add a record to this test. {refusals:?}"));
         }
     }
     assert!(editor.faults.is_empty(), "{:#?}", editor.faults);
@@ -272,7 +280,7 @@ async fn every_edit_changes_only_what_the_user_has_changed() {
     built_in::add_sp_user(&site.node.context, sp).await.unwrap();
     agree_for_all_merchants(&site).await;
     let bank = Agreement::default_for(Counterparty::Bank, BusinessDay(18_262));
-    let bank = Agreement { channel_fees: Some(ChannelFees::of_ppm(6_000)), ..bank };
+    let bank = Agreement { channel_fees: Some(ChannelFees::of_ppm(6_000)), auto: Vec::new(), ..bank };
     site.node.propose(Command::SetAgreement(bank.into())).await;
     site.node.open(local(2), Money::yuan(1)).await;
     let product = site.upload(sp, "tea", "zhu").await;
@@ -289,13 +297,15 @@ async fn every_edit_changes_only_what_the_user_has_changed() {
         format!("id={sp}&counterparty=sp:{sp}&msisdn={}&account=fee_income", local(2)),
         format!("id={product}&counterparty=bank"),
         "id=mei".to_owned(),
-        format!("id={lottery}"),
         "id=hall".to_owned(),
         company,
     ];
+    // The edit of a product changes its type, so the lottery is kept apart.
+    Box::pin(check_edits(&site, &[format!("id={lottery}")], |task| task.operation_id() == "set_draw")).await;
     Box::pin(check_edits(&site, &records, |task| {
         // The service agreement also needs a summary, and has a test of its own.
-        !["apply_policy_file", "publish_policy_file", "publish_service_agreement"].contains(&task.operation_id())
+        !["apply_policy_file", "publish_policy_file", "publish_service_agreement", "set_draw"]
+            .contains(&task.operation_id())
     }))
     .await;
 }

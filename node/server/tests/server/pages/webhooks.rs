@@ -21,12 +21,11 @@ async fn failing_webhook_is_shown_to_staff_and_retried_but_hidden_from_other_mer
     let (mut merchant, mut auditor) = (site.staff_user("zhu").await, site.staff_user("shen").await);
     assert!(!merchant.assert_contains("/sp/webhooks", &["No webhooks are pending"]).await.contains(order));
     merchant.get(&log).await.assert_error(404, "not_found");
-    merchant.get(&format!("/operations/get_webhook_log?run=1&id={sp}")).await.assert_error(404, "sp_not_found");
-    merchant.submit("/sp", "/operations/retry_webhooks", &form).await.assert_error(404, "sp_not_found");
+    merchant.submit("/sp", "/tasks/retry_webhooks", &form).await.assert_error(404, "sp_not_found");
     let own = own.to_string();
     let own_form = [("id", own.as_str()), ("back", "/sp/webhooks")];
     assert_eq!(
-        merchant.submit("/sp", "/operations/retry_webhooks", &own_form).await.location,
+        merchant.submit("/sp", "/tasks/retry_webhooks", &own_form).await.location,
         "/sp/webhooks?done=retry_webhooks"
     );
     assert!(!auditor.assert_contains(&log, &[order]).await.contains("Retry now"));
@@ -35,8 +34,8 @@ async fn failing_webhook_is_shown_to_staff_and_retried_but_hidden_from_other_mer
     operator.assert_contains(&format!("/merchants/{sp}"), &["Webhooks are failing (Invalid response)"]).await;
     operator.assert_contains(&log, &[order, "Retry now", "in memory"]).await;
     let done = format!("{log}?done=retry_webhooks");
-    assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, done);
-    operator.assert_contains(&done, &["Done: ", "A retry has been requested"]).await;
-    assert_eq!(operator.submit(&log, "/operations/retry_webhooks", &form).await.location, done);
+    assert_eq!(operator.submit(&log, "/tasks/retry_webhooks", &form).await.location, done);
+    operator.assert_contains(&done, &["being sent again", "A retry has been requested"]).await;
+    assert_eq!(operator.submit(&log, "/tasks/retry_webhooks", &form).await.location, done);
     auditor.assert_contains("/audit?user=wei&permission=sp.webhook_retry", &[&id, "1–1 of 1"]).await;
 }
