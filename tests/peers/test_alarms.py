@@ -55,7 +55,7 @@ class Site:
         self.hosts = {number: f"{network}.{number}" for number in (1, 2, 3)}
         self.other, self.tools = f"{network}.51", f"{network}.100"
         Path("passphrase").write_text("correct horse battery")
-        self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+        self.cli(f"ca init --name 中国电信 {ROOT_OPTIONS}")
         for code, hosts in (("44", self.hosts.values()), ("51", [self.other, f"{network}.52", f"{network}.53"])):
             self.cli(f"init {code} --province {code} --port {FIRST_PORT} --hosts {','.join(hosts)}")
         Path("44/nodes/tls/partners").mkdir(exist_ok=True)

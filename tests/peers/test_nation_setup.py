@@ -40,7 +40,7 @@ def test_documented_commands_set_up_and_change_a_nation(request, mpss):
         until(f"mpss node check-nation: {text}", TIMEOUT, lambda: text in " ".join(cli(mpss, f"node check-nation {at['44']}")[1:]))
 
     Path("passphrase").write_text("correct horse battery staple\n")
-    run(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+    run(f"ca init --name 中国电信 {ROOT_OPTIONS}")
     for code in CODES:
         options = f"{SET_OPTIONS} --set node.data_dir=data-{code}-{{number}}"
         run(f"init {code} --province {code} --port {port} --hosts {','.join(hosts[code])} --national {hosts['00'][0]} {options}")

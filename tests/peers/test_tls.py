@@ -227,7 +227,7 @@ def tls(mpss, workdir):
 def bad_cas(tls):
     """Two more CAs of province 44: one signed by another root, and one revoked."""
     other_root = ROOT_OPTIONS.replace("root", "other-root")
-    tls.nation.mpss(f"ca init --nation Other {other_root}")
+    tls.nation.mpss(f"ca init --name Other {other_root}")
     foreign, stolen = tls.nation.new_ca("foreign", other_root), tls.nation.new_ca("stolen")
     tls.nation.revoke(stolen)
     return foreign, stolen
@@ -319,7 +319,7 @@ def test_operator_mistakes_are_refused_with_a_reason(request, tls):
     Path("guess").write_text("a passphrase that is wrong\n")
     here = f"--config {tls.node.config}"
     cases = [
-        (f"ca init --nation Again {ROOT_OPTIONS}", 2, "a root is never overwritten"),
+        (f"ca init --name Again {ROOT_OPTIONS}", 2, "a root is never overwritten"),
         ("ca sign post/44.csr --yes --dir root --passphrase-file guess", 2, "root.key: the passphrase is wrong"),
         (f"ca sign post/44.csr {ROOT_OPTIONS}", 1, "0 of 1 signed"),
         (f"ca sign post/44.csr --yes --days 9999 {ROOT_OPTIONS}", 2, "would outlive the root"),

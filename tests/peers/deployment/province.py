@@ -33,7 +33,7 @@ class Province:
         self.hosts, self.processes = {number: f"{self.network}.{number}" for number in ((1,) if is_single else (1, 2, 3))}, {}
         self.sp_url, sms_url = self.simulate("sp") + "/sps/tea/webhooks", self.simulate("sms") + "/messages"
         Path("passphrase").write_text("correct horse battery")
-        self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+        self.cli(f"ca init --name 中国电信 {ROOT_OPTIONS}")
         self.cli(f"init 44 --province 44 --port {FIRST_PORT} --hosts {','.join(self.hosts.values())}")
         own = {"auth.verifying_channels": "app", "outbox.sms_url": sms_url, "outbound.webhook_exceptions": ["*"]}
         for number in self.hosts:

@@ -227,7 +227,7 @@ def nation(request, mpss, billing):
     settings |= {"nation.directory_ms": 500, "auth.verifying_channels": "app", "outbound.webhook_exceptions": "*"}
     push = {"accounting.cdr_push_url": f"http://127.0.0.1:{billing.server_address[1]}/cdr", "accounting.cdr_push_key": "5b" * 32}
     Path("passphrase").write_text("correct horse battery staple\n")
-    cli_ok(mpss, f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+    cli_ok(mpss, f"ca init --name 中国电信 {ROOT_OPTIONS}")
     for (code, group), last_bytes in zip(groups.items(), ([1], [11], [41, 42, 43])):
         request.addfinalizer(group.kill)
         options = [f"--province {code} --port {FIRST_PORT} --national {network}.1 --backup-dir {Path.cwd()}/backups-{code}"]
@@ -323,11 +323,15 @@ def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation
     settlement = settle(SOLD_ON)
     expect("a payout before the release", code_of(pay(settlement))[1], "payouts_held")
     reference = lost_payout["payout_reference"]
-    release = {"lost_payouts": [{"payout_reference": reference, "counterparty": payee, "amount_fen": 350}]}
     Path("custody.csv").write_text(custody_statement(reference, 350))
     province.run(f"finance recon custody.csv --url {province.operator.url}", **province.user("fang"))
     until("the alarm lists the lost payout", TIMEOUT, lambda: f"[]; lost payouts: [{reference} 3.50]" in str(province.request_ok("fang", "GET /v1/alarms")))
-    province.request_ok("fang", "POST /v1/payout-hold/release", release, checker="lan")
+    pages = PageClient(province.operator)
+    pages.go("/operator/sign-in")
+    pages.go("/operator/sign-in", name="fang", password=STAFF_PASSWORD, one_time_code=province.one_time_code("fang"))
+    expect("the form offers the payee by name", f'<option value="{payee}"' in pages.go("/finance/settlements").body, True)
+    requested = pages.go("/finance/settlements/release", **{f"payee_{reference}": payee})
+    province.approve("lan", re.search(r"M\d{17}-\d\d-\d+", requested.body)[0])
     expect("the payout of the same day after the release", code_of(pay(settlement))[1], "nothing_to_settle")
     new_file = province.close_cdr_file(billing)
 

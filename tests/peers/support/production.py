@@ -154,7 +154,7 @@ class ProductionNation:
         self.network, self.processes = reserve_network(), {}
         self.nodes = {"44": [1, 2, 3]} | {code: [1] for code in others}
         Path("passphrase").write_text("correct horse battery")
-        self.cli(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+        self.cli(f"ca init --name 中国电信 {ROOT_OPTIONS}")
         settings = {"auth.verifying_channels": "app", "outbox.sms_url": sms_url, "outbound.webhook_exceptions": ["*"]} | (settings or {})
         settings |= {f"provinces.{code}.peer_urls": [f"https://{self.host(code, n)}:{peer_port}" for n in numbers] for code, numbers in self.nodes.items()}
         for code, numbers in self.nodes.items():

@@ -95,7 +95,7 @@ class Nation:
         self.binary, host = binary, f"{reserve_network()}.1"
         self.nodes = {}
         Path("passphrase").write_text("correct horse battery staple\n")
-        self.mpss(f"ca init --nation 中国电信 {ROOT_OPTIONS}")
+        self.mpss(f"ca init --name 中国电信 {ROOT_OPTIONS}")
         for index, code in enumerate(codes):
             port = FIRST_PORT + 30 * index
             self.mpss(f"init {code} --development --province {code} --port {port}")

@@ -14,7 +14,7 @@ pub enum CaSubcommand {
     Init {
         /// Name of the operator, such as 中国电信
         #[arg(long, value_name = "NAME")]
-        nation: String,
+        name: String,
         /// The output directory.
         #[command(flatten)]
         root: RootArguments,

@@ -60,8 +60,8 @@ pub struct InitArguments {
     #[arg(long = "alias", value_name = "NAME", value_delimiter = ',')]
     pub aliases: Vec<String>,
 
-    /// For a restore onto new machines: keep the secrets, CA and settings of an earlier DIR, or of a copy of /etc/mpss
-    #[arg(long, value_name = "OLD", conflicts_with = "users")]
+    /// For a restore onto new machines: keep the secrets, CA and settings of an earlier `mpss init`, or of a copy of /etc/mpss
+    #[arg(long, value_name = "DIR", conflicts_with = "users")]
     pub from: Option<PathBuf>,
 
     /// The commands of an HSM or a key management service.

@@ -29,7 +29,7 @@ impl From<TlsError> for Failure {
 /// Runs `mpss ca`.
 pub(super) fn run(subcommand: &CaSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     match subcommand {
-        CaSubcommand::Init { nation, root } => root::init(nation, root, printer),
+        CaSubcommand::Init { name, root } => root::init(name, root, printer),
         CaSubcommand::Request { province, dir, config } => {
             province::request_in(dir, *province, config.as_deref(), printer)
         }

@@ -62,7 +62,7 @@ fn create(admin: &Path, settings: &[String], printer: &mut Printer) -> Result<()
     }
     fs::create_dir(admin.join("root")).map_err(failed_at(admin))?;
     write_private(&admin.join("root/passphrase"), &pepper())?;
-    mpss(admin, &format!("ca init --nation Trial {ROOT}"), &[], printer)?;
+    mpss(admin, &format!("ca init --name Trial {ROOT}"), &[], printer)?;
     let hosts = |plan: GroupPlan| NODES.map(|number| plan.host(number)).join(",");
     let mut sign = format!("ca sign --yes {ROOT}");
     for plan in GROUPS {

@@ -312,10 +312,11 @@ async fn audit_page_finds_a_change_by_user_and_permission() {
 async fn page_that_reads_the_state_is_audited_like_its_endpoint() {
     let (site, _) = site().await;
     let mut auditor = site.staff_user("shen").await;
-    let records = "/audit?user=cai&permission=cdr.read&format=csv";
+    let records = "/audit?user=cai&permission=cdr.read";
     auditor.assert_contains(records, &["No matching records"]).await;
     site.staff_user("cai").await.assert_contains("/finance/cdr-files", &[]).await;
-    auditor.assert_contains(records, &["/finance/cdr-files", "1–1 of 1"]).await;
+    auditor.assert_contains(records, &["1–1 of 1"]).await;
+    auditor.assert_contains(&format!("{records}&format=csv"), &["/finance/cdr-files"]).await;
 }
 
 #[tokio::test(start_paused = true)]

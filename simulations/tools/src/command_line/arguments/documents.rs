@@ -9,6 +9,8 @@ use super::{Arguments, command};
 
 /// Stands for omitted text in a document, and here for the result of a command substitution.
 const OMITTED: char = '…';
+/// Words that follow "mpss" in strings that are not commands, such as messages and the labels of keys.
+const PROSE: [&str; 9] = ["and", "backups", "cannot", "ccb", "credentials", "disk", "must", "secret", "starts"];
 
 /// Returns the Markdown files in `dir` and below.
 fn markdown_files(dir: &Path) -> Vec<PathBuf> {
@@ -204,8 +206,8 @@ fn commands_quoted_anywhere_in_the_repository_exist() {
     let mut checked = 0;
     let mut unknown = Vec::new();
     for (path, text) in &files {
-        // Tests say "mpss starts" when they run the binary.
-        for words in quoted_commands(text).into_iter().filter(|words| *words != ["starts"]) {
+        let is_prose = |words: &Vec<String>| words.first().is_some_and(|word| PROSE.contains(&word.as_str()));
+        for words in quoted_commands(text).into_iter().filter(|words| !is_prose(words)) {
             checked += 1;
             let word = unknown_word(&root, &words);
             unknown.extend(word.map(|word| format!("{}: {word} in mpss {:.80}", path.display(), words.join(" "))));
