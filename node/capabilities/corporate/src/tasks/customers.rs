@@ -48,7 +48,7 @@ fn contact(zh: &str, en: &str) -> Input {
 
 fn archived_file(name: &str) -> Input {
     text(name, "文件名", "File name").hint(
-        "扫描件在贵方档案中的文件名，供复核人查阅，无需上传。",
+        "扫描件归档时的文件名，供复核人查阅，无需上传。",
         "The name of the scan in your archive, where the checker finds it. It is not uploaded.",
     )
 }

@@ -26,14 +26,6 @@ pub(super) fn tasks() -> Vec<Task> {
             )
             .edits_from("/v1/corporate-customers/{id}/members/{msisdn}", terms_in_force)
             .inputs([payer("payer_id"), rule(), since()])
-            // The request would invite a number that has left meanwhile.
-            .finish(|_, scope| match scope.current {
-                Value::Null => {
-                    let text = scope.lang.t("该号码已不是成员。", "This number is no longer a member.");
-                    Err(FormError::new("", text, "changed_meanwhile"))
-                }
-                _ => Ok(()),
-            })
             .done("代付规则已保存。", "The member's rule was saved."),
         of_member("remove_member", "移除成员", "Remove member")
             .warning(

@@ -41,7 +41,10 @@ pub(super) fn tasks() -> Vec<Task> {
             .button("修改", "Edit")
             .edits_state(Permission::CorporateRead, product_in_force)
             .inputs([name(), usual_method().shown_if(|scope| scope.current["is_covered"] != true)])
-            .finish(keep_handset),
+            .finish(|body, scope| {
+                keep_handset(body, scope);
+                Ok(())
+            }),
         of_product("cover_corporate_product", "设置代付", "Cover")
             .intro("自本月起的费用由付费账户全额代付。", "The payer account pays all fees from this month on.")
             .inputs([payer("payer_id")])
@@ -111,12 +114,9 @@ fn product_in_force(state: &State, link: &Fields) -> Option<Value> {
 }
 
 /// Replaces a masked number that the user has left as it was by the number in force.
-fn keep_handset(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
-    let in_force = read_product(scope, scope.link.get(PRODUCT), |product| Some(product.method().handset()));
-    let gone = scope.lang.t("该产品已注销。", "This product has been terminated.");
-    let in_force = in_force.ok_or_else(|| FormError::new("", gone, "changed_meanwhile"))?;
+fn keep_handset(body: &mut Value, scope: &Scope<'_>) {
+    let in_force = read_product(scope, scope.link.get(PRODUCT), |product| product.method().handset());
     if let Some(number) = in_force.filter(|number| body[HANDSET] == number.masked()) {
         body[HANDSET] = number.to_string().into();
     }
-    Ok(())
 }

@@ -235,7 +235,7 @@ async fn administrator_adds_changes_and_removes_a_member() {
     browser.assert_contains(&removed.location, &["The member was removed.", "No members yet."]).await;
     browser.assert_contains("/corporate/my/members/ended", &[&number, "Removed by the administrator"]).await;
     browser.get(&page).await.assert_error(404, "not_found");
-    browser.send_form(&stale, &[("amount", "60")]).await.assert_error(400, "changed_meanwhile");
+    browser.send_form(&stale, &[("amount", "60")]).await.assert_error(409, "changed_meanwhile");
     assert_eq!(here.rule_of(local(1)), None);
 }
 
