@@ -15,8 +15,8 @@ ENGLISH = re.compile(r"\b[A-Za-z][a-z']*[,:]? [a-z][a-z']*[,:]? [a-z]{2,}\b")
 API_NAME = re.compile(r"(?<![\w/.=-])[a-z]+(?:_[a-z0-9]+)+(?![\w/=-])", re.ASCII)
 # Words in a field's label that ask for a machine's units or bookkeeping.
 MACHINE_TERM = re.compile(r"JSON|RFC ?3339|ppm|毫秒|（分）|游标|版本号|^版本$")
-# Commands, identifiers and the demo's own bar are not prose.
-NOT_PROSE = "//script | //style | //code | //pre | //*[contains(@class, 'demo-bar')]"
+# Commands, identifiers, the English text of the service agreement and the demo's own bar are not the page's prose.
+NOT_PROSE = "//script | //style | //code | //pre | //textarea[@name='text_en'] | //*[contains(@class, 'demo-bar')]"
 
 
 def shape_of(url):
