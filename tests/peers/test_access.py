@@ -308,13 +308,15 @@ def test_list_of_orders_shows_each_caller_only_its_part_and_is_audited(staff):
         hidden = ["sp=S20260101120000000-44-00001", "away=true", "account=virtual"]
         expect(f"a merchant's filters of {path}", [status(f"GET {path}?{query}", "zhu") for query in hidden], [403] * 3)
         expect(f"{path} for a reviewer and a company", [status(f"GET {path}", name) for name in ("hua", "hong")], [403, 403])
+    demo.request_as("mei", f"GET /v1/orders/{order}")
     buyers = [rows(name, f"q={order}")[0].get("buyer") for name in ("mei", "zhu", "wei")]
     expect("the buyer for an agent, the merchant and an operator", buyers, ["189****0004", "189****0004", None])
     expect("an operator's search for a buyer", rows("wei", f"q={number}"), [])
     file = demo.request_as("cai", f"GET /v1/order-export?sp={own}&language=en")
     listed = [row["Order number"] for row in csv.DictReader(io.StringIO(file.removeprefix("\ufeff")))]
     expect("the order and its buyer's number in the file", (order in listed, number in file), (True, False))
-    records = map(json.loads, demo.request_as("shen", "GET /v1/audit?limit=1000")["lines"])
+    first = json.loads(demo.request_as("shen", f"GET /v1/audit?msisdn={number}")["lines"][0])["n"]
+    records = map(json.loads, demo.request_as("shen", f"GET /v1/audit?after={first}")["lines"])
     exports = [record["actor"] for record in records if record["action"] == "order.list" and "export " in str(record["about"])]
     expect("the audited exports", exports, ["cai"])
 

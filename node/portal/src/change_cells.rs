@@ -168,7 +168,12 @@ pub(crate) fn cells(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell;
             [import_label(lang, &change.field), change.before.as_str(), change.after.as_str()].map(Cell::text)
         }
         Some(permission) if corporate::is_corporate(permission) => corporate::cells(lang, None, action, change),
-        Some(Permission::OrderRefund) if change.field == "amount" => {
+        Some(
+            Permission::OrderRefund
+            | Permission::OrderReverse
+            | Permission::IncidentRefund
+            | Permission::OrderSettleDelivery,
+        ) if change.field == "amount" => {
             [&field_labels::label(lang, &change.field), &change.before, &change.after].map(Cell::text)
         }
         _ => in_words(lang, action, change),

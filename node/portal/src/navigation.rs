@@ -1,15 +1,16 @@
 //! The links in the console's sidebar.
 
 use mpss_domain::staff::Permission::{
-    AlarmRead, ApplicationRead, ApprovalRead, AuditRead, BooksRead, GroupRead, OrderList, ProductRead, ProductReview,
-    SpReview, StatisticsRead, UserRead,
+    AlarmRead, ApplicationRead, ApprovalRead, AuditRead, BooksRead, GroupRead, IncidentRefund, OrderList, ProductRead,
+    ProductReview, SpReview, StatisticsRead, UserRead,
 };
 use mpss_pages::navigation::Audience::{All, AllWith, Merchants, Staff, StaffWith};
 use mpss_pages::navigation::{Link, Section};
 use mpss_pages::routes::{
-    ALARMS, APPLICATIONS, AUDIT, CLUSTER, HELP, HOME, KEYS, MERCHANT_REVIEWS, MERCHANTS, NATION, NUMBER_PLAN, ORDERS,
-    PENDING_APPROVALS, POLICIES, PRODUCTS, REVIEW, SERVICE_LEVELS, SETTLEMENT, SP_DISPUTES, SP_HOME, SP_KEYS,
-    SP_PRODUCTS, SP_STANDING, SP_SUPPORT, SP_TERMINALS, SP_TICKETS, SP_TILL, SP_WEBHOOKS, STATISTICS, TOKENS, USERS,
+    ALARMS, APPLICATIONS, AUDIT, CLUSTER, HELP, HOME, INCIDENTS, KEYS, MERCHANT_REVIEWS, MERCHANTS, NATION,
+    NUMBER_PLAN, ORDERS, PENDING_APPROVALS, POLICIES, PRODUCTS, REVIEW, SERVICE_LEVELS, SETTLEMENT, SP_DISPUTES,
+    SP_HOME, SP_KEYS, SP_PRODUCTS, SP_STANDING, SP_SUPPORT, SP_TERMINALS, SP_TICKETS, SP_TILL, SP_WEBHOOKS, STATISTICS,
+    TOKENS, USERS,
 };
 
 pub(crate) const LINKS: &[Link] = &[
@@ -28,6 +29,7 @@ pub(crate) const LINKS: &[Link] = &[
     Link::new(Section::Administration, SP_STANDING, Merchants, "shield", "资质与限额", "Licence and limits"),
     Link::new(Section::Start, STATISTICS, Merchants, "chart", "业务统计", "Statistics"),
     Link::new(Section::Orders, ORDERS, StaffWith(OrderList), "orders", "订单", "Orders"),
+    Link::new(Section::Orders, INCIDENTS, StaffWith(IncidentRefund), "orders", "批量退款", "Incident refunds"),
     Link::new(Section::Approvals, PENDING_APPROVALS, AllWith(ApprovalRead), "check", "待复核", "Pending approvals"),
     Link::new(Section::Help, HELP, All, "book", "帮助中心", "Help"),
     Link::new(Section::Monitoring, CLUSTER, StaffWith(GroupRead), "servers", "集群", "Cluster"),

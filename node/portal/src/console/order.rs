@@ -41,7 +41,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if let Some(why) = &why {
         page.missing_provinces(&why.missing_provinces);
         if let Some(version) = why.policy_version {
-            page.facts(vec![deciding_rule(&request, &why.order.home_province, version, why.rule.as_deref())]);
+            let rule = deciding_rule(&request, &why.order.home_province, version, why.rule.as_deref());
+            if !rule.1.plain_text().is_empty() {
+                page.facts(vec![rule]);
+            }
         }
     }
     if let Some(order) = &order {

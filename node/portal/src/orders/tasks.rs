@@ -3,15 +3,14 @@
 use mpss_client::OrderResponse;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder};
-use mpss_pages::task::input::{choice, hidden, text, yuan};
+use mpss_pages::task::input::{choice, text, yuan};
 use mpss_pages::task::{Options, Scope, Task};
 use mpss_values::{OrderStatus, ShipmentStatus};
 
-/// Names the order, unless another province has it or it is evicted.
+/// Describes the order, unless another province has it or it is evicted.
 fn add_order(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
     let request = scope.request;
     let id = scope.link.get("id");
-    let mut facts = vec![(request.t("订单号", "Order number"), Cell::text(id))];
     let details = request.read_local(Permission::OrderRead, |state| {
         let order = state.order(id.parse().ok()?).filter(|order| request.own_sp().is_none_or(|own| own == order.sp))?;
         Some([
@@ -21,12 +20,15 @@ fn add_order(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
             (request.t("已退款", "Refunded"), Cell::yuan_if_any(order.refunded)),
         ])
     });
-    facts.extend(details.into_iter().flatten());
-    page.facts(facts);
+    if let Some(details) = details {
+        page.facts(details.into());
+    }
 }
 
 pub(crate) fn tasks() -> Vec<Task> {
-    let task = |operation, zh: &str, en: &str| Task::new(operation, zh, en).subject(hidden("id")).preface(add_order);
+    let task = |operation, zh: &str, en: &str| {
+        Task::new(operation, zh, en).subject(text("id", "订单号", "Order number")).preface(add_order)
+    };
     let results = [
         ("accepted", "已交付，交易成功", "Delivered: complete the order"),
         ("refused", "无法交付，款项退回买家", "Not deliverable: return the money"),
@@ -39,7 +41,8 @@ pub(crate) fn tasks() -> Vec<Task> {
             )
             .done("退款已受理，结果见订单进度。", "The refund is accepted. The timeline shows its result.")
             .inputs([
-                yuan("amount", "退款金额", "Refund amount").hint("可以只退一部分。", "You can refund a part."),
+                yuan("amount", "退款金额", "Refund amount")
+                    .hint("可以只退一部分；票券须按整张退款。", "You can refund a part, but only whole tickets."),
                 text("reason", "退款原因", "Reason"),
             ]),
         task("reverse_order", "冲正", "Reverse")

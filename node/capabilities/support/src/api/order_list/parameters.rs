@@ -8,6 +8,7 @@ use mpss_domain::base::order_reference::OrderReference;
 use mpss_domain::staff::{Permission, Principal};
 use mpss_domain::{BusinessDay, Msisdn, OrderId, ProductId, Refusal, State};
 use mpss_http::query::Query;
+use mpss_http::validation::text;
 use mpss_http::{ErrorCode, Problem};
 use mpss_values::{self as values, Value};
 use utoipa::IntoParams;
@@ -152,11 +153,8 @@ pub(super) fn read(given: &Query, user: &Principal, state: &State) -> Result<Sea
         filter.causes = Some(causes::all().filter(|cause| shown(cause.name()) == name).collect());
     }
 
-    let text = given.get("q").unwrap_or_default();
-    if text.chars().count() > SEARCH_CHARS_MAX {
-        return Err(Problem::field(ErrorCode::InvalidText, "q", "at most 64 characters").in_chinese("最多 64 个字"));
-    }
-    let text = text.trim();
+    let text = given.get("q").map(|words| text::text("q", words, SEARCH_CHARS_MAX)).transpose()?.unwrap_or_default();
+    let text: &str = &text;
     let may_read = user.may_initiate(Permission::OrderRead);
     // A search for a whole number would reveal its masked digits.
     let digits = match text.parse::<Msisdn>() {
