@@ -197,8 +197,11 @@ impl Editor<'_> {
                 // A choice also sets or clears the values that depend on it.
                 let count_max = if control.kind == "select" && has_branches(&form, &name) { usize::MAX } else { 1 };
                 // Amounts and lines are normalised, and phone numbers masked.
-                let is_shown = form.fields().contains(&(&name, value))
-                    || ["decimal", "textarea", "tel"].contains(&control.kind.as_str());
+                // A staff user's number is shown masked.
+                let is_shown = name == "msisdn"
+                    || form.fields().contains(&(&name, value))
+                    || ["decimal", "textarea"].contains(&control.kind.as_str())
+                    || name == "msisdn";
                 if !is_shown
                     || !(1..=count_max).contains(&shown.len())
                     || recorded.as_ref().is_some_and(|all| all.len() > count_max)
