@@ -11,6 +11,7 @@ use mpss_domain::staff::{ApprovalRequest, ApprovalStatus, Permission, Role};
 use mpss_domain::{BusinessDay, Money, State};
 use mpss_pages::builder::{Cell, PageBuilder, Table, Tone};
 use mpss_pages::console::Console;
+use mpss_pages::lang::Lang;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{
     ALARMS, CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, OVERVIEW, PENDING_APPROVALS, RUNS, SETTLEMENTS, SUSPENSE,
@@ -103,9 +104,13 @@ fn alarm_subject(console: &Console<'_>, code: AlarmCode, alarm: &AlarmInfo) -> S
     }
     // The linked page lists the debtors.
     let text = text.split_once(';').filter(|_| code == AlarmCode::CustodyShort).map_or(&**text, |(sum, _)| sum);
-    let named =
-        |word: &str| word.trim_end_matches(':').parse().map_or_else(|_| word.to_owned(), |party| console.party(&party));
-    text.split(' ').map(named).collect::<Vec<_>>().join(" ")
+    let named = |word: &str| match word.trim_end_matches(':').parse() {
+        Ok(party) => Some(console.party(&party)),
+        // The rest is a diagnosis in English, which the linked page has.
+        Err(_) if console.lang == Lang::Chinese && word.contains(|letter: char| letter.is_ascii_lowercase()) => None,
+        Err(_) => Some(word.to_owned()),
+    };
+    text.split(' ').map_while(named).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the open finance work: the permission that it needs, or `None` if it waits for another party; its name,

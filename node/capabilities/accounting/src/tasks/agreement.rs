@@ -21,8 +21,8 @@ use crate::pages::upload::{layout_label, layouts};
 
 pub(super) fn task() -> Task {
     let valid_from = input::day("valid_from", "生效日期", "Valid from").fresh().optional().hint(
-        "不填则自今日起适用；首份协议适用于以往所有日期。",
-        "If empty, the terms apply from today. A first agreement also covers all past days.",
+        "不填则自今日起适用；此前没有任何协议的，也适用于以往日期。",
+        "If empty, the terms apply from today. If no agreement has applied yet, they also cover past days.",
     );
     Task::new("set_agreement", "修改协议", "Edit agreement")
         .subject(input::choice("counterparty", "签约方", "Counterparty", counterparties(has_agreement)))
@@ -135,7 +135,7 @@ fn settlement() -> Input {
     let inputs = [
         period.shown_if(party(has_periods)),
         input::number("settle.delay_days", "付款账期", "Payment terms")
-            .unit("个工作日", "working days")
+            .unit("工作日", "working days")
             .range(0..=366)
             .hint("周期截止后第几个工作日付款，1 即 T+1。", "Counted from the end of the period; 1 is T+1."),
         input::yes_no("settle.automatic", "自动生成结算单", "Automatic settlement").shown_if(party(has_periods)),
@@ -245,8 +245,7 @@ fn differences() -> Input {
     ];
     let inputs = [
         input::yuan("tolerance_fen", "每笔金额允许误差", "Tolerance for an amount"),
-        input::number("wait_files", "未见于对方文件的交易再等待", "A missing record waits for")
-            .unit("份文件", "more files"),
+        input::number("wait_files", "缺失交易的等待文件数", "A missing record waits for").unit("份", "more files"),
         input::percent("differences_max_ppm", "差错率上限", "Maximum difference rate").hint(
             "差错多于 100 笔且超过此比例的文件不入账。",
             "Nothing is posted from a file with more than 100 differences and a higher rate.",

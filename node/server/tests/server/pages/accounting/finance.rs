@@ -442,7 +442,7 @@ async fn finance_pages_are_read_only_for_auditors_and_hidden_from_others() {
     ];
     let pages = lists.map(str::to_owned).into_iter().chain(single).map(|page| format!("/finance{page}"));
     let pages: Vec<_> = pages.chain([run.clone()]).collect();
-    for (language, word) in [("en", "Suspense"), ("zh", "挂账")] {
+    for (language, word) in [("en", "Reconciliation"), ("zh", "对账")] {
         auditor.language = language;
         for page in &pages {
             let text = auditor.assert_contains(page, &[word]).await;

@@ -116,6 +116,18 @@ async fn cleared_exposure_limit_returns_to_that_of_the_policy() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn sweep_page_leads_to_the_company_account_and_an_uncovered_sweep_is_refused() {
+    let (site, _) = site().await;
+    let mut maker = site.staff_user("cai").await;
+    let link = "/tasks/set_payout_account?counterparty=own_funds";
+    assert!(!maker.assert_contains("/finance/settlements/sweep", &[link]).await.contains("/tasks/sweep_fees"));
+    approve(&site, &maker.edit(link, &[("name", "MPSS"), ("bank", "ICBC"), ("number", "36020001")]).await).await;
+    let refused = maker.edit("/tasks/sweep_fees", &[("amount_fen", "7.14")]).await;
+    assert_eq!(refused.status, StatusCode::UNPROCESSABLE_ENTITY, "{}", refused.text);
+    assert!(refused.text.contains("MPSS · ICBC ****0001") && site.pending_requests().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn payout_account_is_shown_in_full_only_to_its_checker() {
     let (site, sp) = site().await;
     let mut maker = site.staff_user("cai").await;
