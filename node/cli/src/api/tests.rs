@@ -90,7 +90,7 @@ fn mistake_is_refused_with_the_name_of_its_field() {
         ("set_fee_plan id=S1 rules.0.ppm=0.00001%", "rules.0.ppm: parts per million"),
         ("set_roles id=mei roles=finance", "msisdn, sp_id: this operation replaces all fields"),
         ("set_payout_account counterparty=bank number=1", "name: the current value is masked"),
-        ("install_number_plan", "--body: a file is required"),
+        ("install_number_plan epoch=2", "--body: a file is required"),
     ] {
         let error = call(words, Some(&masked)).expect_err(words);
         assert!(error.contains(message), "{words}: {error}");

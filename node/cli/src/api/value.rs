@@ -105,6 +105,8 @@ impl<'a> Schema<'a> {
             }
             (_, "string") => self.parse_text(text).map(Value::from),
             (_, "integer") => parse_integer(name, text),
+            // A rate may also be a text, but only as a number can it be compared with the current value.
+            (_, "") if name.ends_with("ppm") => parse_integer(name, text),
             (_, "boolean") => text.parse::<bool>().map(Value::from).map_err(|_| "true or false".to_owned()),
             (_, "") => Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into())),
             _ => serde_json::from_str(text).map_err(|error| format!("JSON, or one nested field at a time: {error}")),
@@ -176,7 +178,7 @@ fn parse_integer(name: &str, text: &str) -> Result<Value, String> {
     if has_unit("ms") {
         notation::milliseconds(0..=u64::MAX)(&text).map(Value::from)
     } else if has_unit("ppm") {
-        let ppm = text.strip_suffix('%').and_then(ppm_of_percent);
+        let ppm = text.strip_suffix('%').map(str::trim_end).and_then(ppm_of_percent);
         ppm.map(Value::from).ok_or_else(|| "parts per million, or a percentage with up to four decimals".to_owned())
     } else {
         Err(if has_unit("fen") { "a whole number of fen" } else { "a whole number" }.to_owned())
