@@ -140,7 +140,7 @@ impl<'a> Checklists<'a> {
         let mut users = BTreeMap::new();
         for (_, user) in state.staff_users().filter(|(_, user)| !user.suspended) {
             if let Some(sp) = user.grant.sp {
-                *users.entry(sp).or_default() |= user.factors.is_some() || user.invitation.is_none();
+                *users.entry(sp).or_default() |= user.factors.is_some();
             }
         }
         let mut products = BTreeMap::new();

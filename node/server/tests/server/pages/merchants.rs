@@ -2,6 +2,7 @@
 
 use mpss_core::staff::built_in::add_sp_user;
 use mpss_domain::fulfilment::tickets::TicketId;
+use mpss_domain::staff::Factors;
 
 use super::forms::{HtmlForm, between};
 use super::staff::site;
@@ -114,6 +115,13 @@ async fn admission_leads_from_the_application_to_the_first_sale() {
     approve_as(&site, "bao").await;
     security.assert_contains(path, &["has not enrolled yet", "Admission: 3 to do"]).await;
 
+    let name = "corner".parse().unwrap();
+    let (invitation, _) = site.node.context.replica.read(|state| state.staff_user(name).unwrap().invitation.unwrap());
+    let factors = Factors { encrypted: String::new(), recovery_codes: Vec::new() };
+    site.node.propose(Command::Enrol(Box::new(command::Enrol { name, invitation, factors }))).await;
+    security.assert_contains(path, &["Admission: 2 to do"]).await;
+
+    // The built-in user can sign in without an authenticator.
     add_sp_user(&site.node.context, sp).await.unwrap();
     let mut merchant = Box::pin(site.staff_user("zhu")).await;
     merchant.get(&scans[0]).await.assert_error(404, "not_found");
