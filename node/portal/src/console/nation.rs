@@ -115,7 +115,7 @@ pub(super) async fn add_overview(console: &Console<'_>, page: &mut PageBuilder<'
     let nation = groups::read(page).await;
     let sold = sales_between(page, console.today(), "nation").await;
     if let Some(sold) = &sold {
-        page.figures(sales::key_figures(lang, Some(&sold.total)));
+        page.figures(sales::key_figures(lang, Some(&sold.total), |_| None));
     }
     let mut figures = vec![
         (lang.t("运行正常的省份", "Provinces working"), groups::share(&nation, |group| !group.failing)),

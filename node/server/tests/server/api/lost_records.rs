@@ -5,7 +5,6 @@ use std::os::unix::fs::FileExt;
 
 use mpss_cluster::journal::{RECORDS_DIR, file_name, file_range};
 use mpss_core::accounting::close::digests;
-use mpss_core::sp_orders::SpOrders;
 use mpss_domain::accounting::cdrs::render::is_intact;
 use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::cold::LostRange;
@@ -203,9 +202,9 @@ async fn sp_feed_and_order_list_skip_an_accepted_loss_and_state_it() {
     accept_losses(node).await;
     let page = feed().await.is(200).json();
     assert_eq!((&page["lost_events"], &page["events"][0]["number"]), (&json!(lost), &json!(lost + 1)));
-    let found = SpOrders::find(&node.context, sp, LogTime(0)..LogTime(u64::MAX)).await.unwrap();
-    assert_eq!(found.orders().map(|order| order.id.to_string()).collect::<Vec<_>>(), [intact]);
-    assert!(found.incomplete);
+    let list = api.execute(TestRequest::get("/v1/orders")).await.is(200).json();
+    assert_eq!((&list["rows"][0]["order_id"], &list["rows"][0]["status"]), (&json!(intact), &json!("delivered")));
+    assert!(list["rows"][1]["status"].is_null(), "the other order is lost: {list}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -128,7 +128,7 @@ async fn incident_of_500_pasted_orders_is_refunded_after_one_approval() {
 
 /// Returns the target of the first link of `page` that contains all of `parts`, and the link's text.
 fn link_with(page: &str, parts: &[&str]) -> (String, String) {
-    let mut links = page.split("<a href=\"").filter_map(|rest| rest.split("</a>").next()?.split_once('"'));
+    let mut links = page.split(" href=\"").filter_map(|rest| rest.split("</a>").next()?.split_once('"'));
     let (target, text) = links.find(|(target, _)| parts.iter().all(|part| target.contains(part))).expect(page);
     (target.replace("&#38;", "&"), text.to_owned())
 }

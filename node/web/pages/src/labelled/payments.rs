@@ -2,9 +2,9 @@
 
 use mpss_values::{
     AccountKind, AccountStatus, AdmissionStatus, Application, ApprovalStatus, BindingRequestRefusal, BindingStatus,
-    Channel, DocumentKind, IdentityQuestion, Operator, OrderEvent, OrderStatus, PaymentStatus, ProductStatus,
-    ReplicaCondition, ReplicaRole, Scope, ShipmentStatus, SmsStatus, SpKeyStatus, SpStatus, StatementKind,
-    TicketStatus, Tier, TopUpMethod, UserStatus,
+    Channel, DocumentKind, IdentityQuestion, Operator, OrderEvent, OrderListStatus, OrderStatus, PaymentStatus,
+    ProductStatus, ReplicaCondition, ReplicaRole, Scope, ShipmentStatus, SmsStatus, SpKeyStatus, SpStatus,
+    StatementKind, TicketStatus, Tier, TopUpMethod, UserStatus,
 };
 
 use super::choice_labels;
@@ -90,6 +90,15 @@ choice_labels! {
         Expired "已过期" "Expired" Warn;
         Reserved "已冻结款项" "On hold";
         ..Unrecognized
+    }
+    OrderListStatus {
+        Succeeded "成交" "Sold" Good;
+        Failed "失败" "Failed" Bad;
+        InProgress "处理中" "In progress";
+        Refunded "退款" "Refunded" Warn;
+        Reversed "成交后冲正" "Reversed after the sale" Warn;
+        Returned "退款与冲正" "Refunded or reversed" Warn;
+        Prize "派奖" "Prize paid";
     }
     OrderEvent {
         Created "已创建" "Created";

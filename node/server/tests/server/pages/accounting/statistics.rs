@@ -71,7 +71,7 @@ async fn overview_shows_recent_purchases_and_leads_to_the_cause_of_a_merchants_f
     let responses = vec![(order.rsplit('/').next().unwrap().parse().unwrap(), true)];
     site.node.propose(Command::RecordDeliveries(command::RecordDeliveries { responses })).await;
     let id = sp.to_string();
-    site.staff_user("hua").await.submit("/merchants", "/operations/suspend_sp", &[("id", &id)]).await;
+    site.staff_user("hua").await.submit("/merchants", "/tasks/suspend_sp", &[("id", &id)]).await;
 
     let mut operator = site.staff_user("wei").await;
     let overview = operator.assert_contains("/overview", &["last 24 hours: ¥1.00", "last 24 hours: 100.0%"]).await;

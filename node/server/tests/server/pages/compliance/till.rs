@@ -217,12 +217,12 @@ async fn token_of_a_device_is_shown_once_and_ends_with_its_block() {
     let again = merchant.post("/sp/terminals", &form).await.text;
     assert!(again.contains("cannot be shown again") && again.contains(&id) && !again.contains("<code>"), "{again}");
     let page = format!("/sp/terminals/{id}");
-    assert!(!merchant.assert_contains(&page, &["In use", "/operations/block_terminal"]).await.contains(token));
+    assert!(!merchant.assert_contains(&page, &["In use", "/tasks/block_terminal"]).await.contains(token));
     merchant.get(&format!("/sp/till/{id}")).await.assert_error(404, "not_found");
 
-    let done = merchant.submit(&page, "/operations/block_terminal", &[("id", &id), ("back", &page)]).await.location;
+    let done = merchant.submit(&page, "/tasks/block_terminal", &[("id", &id), ("back", &page)]).await.location;
     let shown = merchant.assert_contains(&done, &["takes no more payments", ">Blocked<"]).await;
-    assert!(!shown.contains("/operations/block_terminal") && device().is_none(), "{shown}");
+    assert!(!shown.contains("/tasks/block_terminal") && device().is_none(), "{shown}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -241,7 +241,7 @@ async fn sign_is_printed_only_with_the_portals_address_and_until_it_is_blocked()
             assert_eq!(shown.contains(part), !public_url.is_empty(), "{part}: {shown}");
         }
         assert_eq!(shown.contains("portal.public_url"), public_url.is_empty(), "{shown}");
-        merchant.submit(&sign, "/operations/block_terminal", &[("id", &id)]).await;
+        merchant.submit(&sign, "/tasks/block_terminal", &[("id", &id)]).await;
         merchant.get(&sign).await.assert_error(422, "terminal_blocked");
     }
 }
