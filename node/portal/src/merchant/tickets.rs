@@ -105,7 +105,8 @@ pub(super) async fn check(request: PageRequest) -> PageResult {
                 "本次仅查询。入场时请点击“检票”。",
                 "This was only a look-up. Press “Check in” to admit the holder.",
             );
-            (ResultBanner::returned(lang.t("该票尚未使用", "Not used yet"), Some(why.to_owned())), "valid")
+            let title = lang.t("该票尚未使用", "Not used yet").to_owned();
+            (ResultBanner { tone: "", icon: "ticketing", title, explanation: Some(why.to_owned()) }, "valid")
         }
     };
     page.outcome(banner, None, status);

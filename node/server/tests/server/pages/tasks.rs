@@ -196,12 +196,10 @@ impl Editor<'_> {
                 }
                 // A choice also sets or clears the values that depend on it.
                 let count_max = if control.kind == "select" && has_branches(&form, &name) { usize::MAX } else { 1 };
-                // Amounts and lines are normalised, and phone numbers masked.
                 // A staff user's number is shown masked.
                 let is_shown = name == "msisdn"
                     || form.fields().contains(&(&name, value))
-                    || ["decimal", "textarea"].contains(&control.kind.as_str())
-                    || name == "msisdn";
+                    || ["decimal", "textarea"].contains(&control.kind.as_str());
                 if !is_shown
                     || !(1..=count_max).contains(&shown.len())
                     || recorded.as_ref().is_some_and(|all| all.len() > count_max)
