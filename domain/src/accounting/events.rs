@@ -224,6 +224,7 @@ pub(crate) fn call_charged(state: &mut State, call: &Call) {
 pub(crate) fn order_moved(state: &mut State, order: &Order, event: OrderEvent) {
     let event = if is_planted(Mutant::SaleClearedBeforeDelivery) { mutant_swap(event) } else { event };
     match event {
+        OrderEvent::Created => count::placed(state, order),
         OrderEvent::Delivered => accrue::sold(state, order),
         OrderEvent::Refunded(id, amount) => accrue::returned(state, order, ClearingKind::Refund, AnyId::of(id), amount),
         OrderEvent::Reversed if order.was_delivered() => {

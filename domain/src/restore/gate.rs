@@ -89,8 +89,9 @@ impl State {
     #[must_use]
     pub fn gate_alarm(&self) -> Option<Alarm> {
         let point = self.closed_at()?;
-        let about =
-            format!("restored to {point}; `mpss finance clearing --since` lists what other provinces know of the lost period");
+        let about = format!(
+            "restored to {point}; `mpss finance clearing --since` lists what other provinces know of the lost period"
+        );
         Some(Alarm::new(AlarmCode::ProvinceClosed, format!("province:{}", self.province), about, point))
     }
 }

@@ -41,10 +41,8 @@ static DOCUMENT: LazyLock<Value> =
     LazyLock::new(|| serde_json::to_value(&ROUTES.document).expect("the document is JSON"));
 
 /// All pages and tasks.
-pub static SITE_MAP: SiteMap = SiteMap {
-    capabilities: CAPABILITIES,
-    tasks: LazyLock::new(|| Tasks::new(&DOCUMENT, CAPABILITIES)),
-};
+pub static SITE_MAP: SiteMap =
+    SiteMap { capabilities: CAPABILITIES, tasks: LazyLock::new(|| Tasks::new(&DOCUMENT, CAPABILITIES)) };
 
 /// Builds the API of a node. The returned client calls it in process and creates the router of each listener.
 #[must_use]

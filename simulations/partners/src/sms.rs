@@ -381,9 +381,8 @@ async fn deliver_inbound(
 ) -> Response {
     match simulator.send_inbound(&msisdn, &text).await {
         Some(response) => Json(response).into_response(),
-        None => {
-            (StatusCode::CONFLICT, "start the simulator with --node-url and --config to send inbound SMS").into_response()
-        }
+        None => (StatusCode::CONFLICT, "start the simulator with --node-url and --config to send inbound SMS")
+            .into_response(),
     }
 }
 

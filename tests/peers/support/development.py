@@ -16,7 +16,7 @@ TOKENS = [
     (r"\w+ /v1/(persons/.*/identity|person-searches)", "dev-compliance"),
     (r"GET /v1/persons/", "dev-service"),
     (r"\w+ /v1/regulator-reports\b|POST /v1/service-agreements$", "dev-compliance"),
-    (r"GET /v1/(accounts|subscribers|orders|transfers|top-ups|bindings|sms)\b|\w+ /v1/subscribers/", "dev-service"),
+    (r"GET /v1/(accounts|subscribers|orders|order-export|transfers|top-ups|bindings|sms)\b|\w+ /v1/subscribers/", "dev-service"),
     (r"\w+ /v1/terminals/.*/sales\b|POST /v1/sps/.*/terminals$", "dev-sp"),
     (r"\w+ /v1/terminals/", "dev-reviewer"),
     (r"POST /v1/orders/.*/(reversal|refunds|delivery|shipment)$", "dev-supervisor"),

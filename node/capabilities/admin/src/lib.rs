@@ -8,10 +8,5 @@ mod api;
 mod tasks;
 
 /// The endpoints of administration.
-pub const ADMIN: Capability = Capability {
-    routes: api::routes,
-    pages: Vec::new,
-    navigation: &[],
-    tasks: tasks::tasks,
-    jobs: &[],
-};
+pub const ADMIN: Capability =
+    Capability { routes: api::routes, pages: Vec::new, navigation: &[], tasks: tasks::tasks, jobs: &[] };

@@ -9,6 +9,8 @@ mod navigation;
 pub mod pages;
 mod tasks;
 
+pub use api::order_list;
+
 /// The endpoints and pages of customer service.
 pub const SUPPORT: Capability = Capability {
     routes: api::routes,

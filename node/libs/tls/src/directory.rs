@@ -154,8 +154,7 @@ impl TlsDir {
     /// # Errors
     /// Fails if the province has not joined a nation, if the list is not signed by the root, or on an I/O error.
     pub fn import_list(&self, list: &str) -> Result<CaChain, TlsError> {
-        let no_root =
-            || TlsError::new(format!("province {} has no root yet: run mpss ca join first", self.province));
+        let no_root = || TlsError::new(format!("province {} has no root yet: run mpss ca join first", self.province));
         let mut response = self.read_chain(&self.read_key()?)?.ok_or_else(no_root)?;
         let list = RevocationList::from_pem(list, &response.root)?;
         if list.number > response.revoked.number {

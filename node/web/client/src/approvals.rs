@@ -46,7 +46,7 @@ pub struct ApprovalResponse {
 }
 
 /// One value that an operation changes.
-#[derive(Debug, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ApprovalChange {
     /// The dotted path of the value. Amounts in a policy are in fen.
     pub field: String,

@@ -2,9 +2,9 @@
 
 use mpss_api::access::Route;
 
-mod attachments;
 mod disputes;
 mod order_actions;
+pub mod order_list;
 mod policy;
 mod recovery;
 mod subscriber_view;
@@ -16,6 +16,7 @@ pub(crate) fn routes() -> Vec<Route> {
         subscriber_view::routes,
         why::routes,
         order_actions::routes,
+        order_list::routes,
         work_orders::routes,
         recovery::routes,
         disputes::routes,

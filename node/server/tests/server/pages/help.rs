@@ -45,7 +45,7 @@ fn links_of_articles_lead_to_articles_or_pages_of_the_portal() {
         |target: &str| pages.iter().any(|page| page.path == target && page.methods.contains(&axum::http::Method::GET));
     let help = KnowledgeBase::default();
     for language in [Language::Chinese, Language::English] {
-        for article in help.articles(language) {
+        for article in help.articles(language, &[]) {
             for (line, target) in article.links() {
                 let is_article = target.strip_prefix("/help/").is_some_and(|slug| help.find(slug, language).is_some());
                 assert!(is_article || is_page(&target), "{}, {language:?}, line {line}: {target}", article.slug());

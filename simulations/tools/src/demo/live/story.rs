@@ -191,7 +191,7 @@ fn reverse(nation: &Nation, story: &Story, lang: Lang) -> Step {
         match purchase.approval {
             _ if purchase.is_returned => Action::link(lang.t("查看两省的处理经过", "See the timeline"), order),
             Some(id) => Action::link(
-                lang.t("以复核人的身份批准", "Approve as the checker"),
+                lang.t("以复核人的身份通过", "Approve as the checker"),
                 role_url(nation, "supervisor", &format!("{PENDING_APPROVALS}?id={id}")),
             ),
             None => Action::link(lang.t("以客服的身份冲正", "Reverse as an agent"), order),

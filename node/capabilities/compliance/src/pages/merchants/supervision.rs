@@ -145,20 +145,15 @@ fn add_terms(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) {
         table.row([Cell::text(name), agreed, proposed.highlighted(is_new)]);
     }
     page.table(table);
-    let Some(terms) = proposed.filter(|_| differs) else { return };
+    if !differs {
+        return;
+    }
     page.hint(lang.t(
         "建议条款须由财务或运维写入协议，经复核后生效。",
         "The proposal applies only once finance or an operator has put it in the agreement, with approval.",
     ));
     let counterparty = format!("sp:{}", supervision.standing.sp_id);
-    let rate = mpss_pages::layout::per_cent(terms.reserve_ppm.into());
-    let [days, delay] = [terms.reserve_days.to_string(), terms.delay_days.to_string()];
-    let values = [
-        ("counterparty", counterparty.as_str()),
-        ("settle.reserve_ppm", rate.trim_end_matches('%')),
-        ("settle.reserve_days", days.as_str()),
-        ("settle.delay_days", delay.as_str()),
-    ];
+    let values = [("counterparty", counterparty.as_str())];
     if let Some((_, link)) = request.operation_link("set_agreement", &page.layout.here, &values) {
         page.links(vec![Cell::text(lang.t("按建议修改协议", "Put the proposal in the agreement")).link(link)]);
     }

@@ -3,6 +3,7 @@
 use axum::http::StatusCode;
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::attachments;
 use mpss_api::errors::{of_path, unexpected};
 use mpss_api::merged_page::merged_page;
 use mpss_client::support::disputes::{self, DisputeEntryRequest, DisputeListResponse, DisputeReceiptResponse};
@@ -18,7 +19,6 @@ use mpss_http::{ErrorCode, Problem, response};
 use mpss_values::{DisputeEntryAction, DisputeView};
 
 use super::render::{self, Reader};
-use crate::api::attachments;
 use crate::api::work_orders::{caller_request, message};
 
 const PAGE_DEFAULT: usize = 50;
@@ -107,7 +107,7 @@ pub(super) async fn download(api: &ApiState, call: &ApiRequest) -> HandlerResult
         || Problem::refused(Refusal::DisputeNotFound).for_path_resource().with_detail("there is no such file");
     let mut file = file.ok_or_else(missing)?;
     file.name = Reader::of(call)?.text(&file.name);
-    attachments::serve(api, &file).await
+    attachments::serve(api, file.blob, &file.name).await
 }
 
 pub(super) async fn list(api: &ApiState, call: &ApiRequest, query: Query) -> HandlerResult {

@@ -2,6 +2,7 @@
 
 use mpss_api::access::masking::mask_text;
 use mpss_api::api_request::ApiRequest;
+use mpss_api::attachments;
 use mpss_client::support::disputes::{DisputeEntry, DisputeEvidence, DisputeResponse};
 use mpss_core::caller::{Caller, CallerIdentity};
 use mpss_domain::base::ids::IssuedId;
@@ -10,8 +11,6 @@ use mpss_domain::support::disputes::{Dispute, DisputeParty, DisputeStatus};
 use mpss_domain::{Msisdn, SpId, State};
 use mpss_http::Problem;
 use mpss_values::{DisputeActionKind, PhoneNumber};
-
-use crate::api::attachments;
 
 /// The caller of a request about disputes.
 #[derive(Clone, Copy)]

@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::attachments;
 use mpss_client::support::work_orders::{
     AssignRequest, CloseRequest, EscalateRequest, LinkRequest, WorkOrderEntryRequest, WorkOrderReceiptResponse,
 };
@@ -18,7 +19,6 @@ use mpss_values as values;
 use mpss_values::WorkOrderTextAction;
 
 use super::{caller_request, message, participant, propose};
-use crate::api::attachments;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![

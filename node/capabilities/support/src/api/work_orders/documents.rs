@@ -1,5 +1,6 @@
 //! Work orders in responses, reduced to what their reader may see.
 
+use mpss_api::attachments;
 use mpss_client::support::Bilingual;
 use mpss_client::support::work_orders::{
     WorkOrderEntry as EntryResponse, WorkOrderEscalation, WorkOrderHandling, WorkOrderResponse,
@@ -11,8 +12,6 @@ use mpss_domain::support::work_orders::{
 };
 use mpss_domain::{LogTime, State};
 use mpss_values::{SecondLineResult, WorkOrderAuthor, WorkOrderCustomer, WorkOrderKind};
-
-use crate::api::attachments;
 
 /// Maximum length of a summary, in characters.
 const SUMMARY_CHARS_MAX: usize = 60;

@@ -10,6 +10,7 @@ use axum::extract::State;
 use mpss_api::access::{Route, route};
 use mpss_api::api_request::{ApiRequest, HandlerResult};
 use mpss_api::api_state::ApiState;
+use mpss_api::attachments;
 use mpss_api::errors::unexpected;
 use mpss_client::support::work_orders::{OpenWorkOrderRequest, WorkOrderReceiptResponse, WorkOrderResponse};
 use mpss_core::caller::{CallerIdentity, CallerRequest};
@@ -23,8 +24,6 @@ use mpss_http::validation::{field, text};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values as values;
 use serde::Serialize;
-
-use crate::api::attachments;
 
 pub(crate) fn routes() -> Vec<Route> {
     let own = vec![
@@ -189,7 +188,7 @@ async fn download(State(api): State<ApiState>, call: ApiRequest) -> HandlerResul
     };
     let file = api.context.replica.read_linearizable(find).await.map_err(RequestError::from)?;
     let file = file.ok_or_else(|| not_found().with_detail("there is no such work order, or the entry has no file"))?;
-    attachments::serve(&api, &file).await
+    attachments::serve(&api, file.blob, &file.name).await
 }
 
 #[cfg(test)]

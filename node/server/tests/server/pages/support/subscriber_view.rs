@@ -50,7 +50,7 @@ async fn subscriber_page_shows_problems_before_details() {
     assert!(foreign.text.contains("仅含本省掌握的记录"), "{}", foreign.text);
     let mut operator = site.staff_user("wei").await;
     operator.get(&path).await.assert_error(404, "not_found");
-    operator.assert_contains("/policies?policy=service-policy", &["National platform", "¥200.00", "15 d"]).await;
+    operator.assert_contains("/policies/work-orders", &["National platform", "15 d"]).await;
 }
 
 #[tokio::test(start_paused = true)]
