@@ -7,5 +7,8 @@ mod blocklist;
 mod merchants;
 
 pub(crate) fn tasks() -> Vec<Task> {
-    [crate::pages::policy::tasks::tasks(), agreements::tasks(), blocklist::tasks(), merchants::tasks()].into_iter().flatten().collect()
+    [crate::pages::policy::tasks::tasks(), agreements::tasks(), blocklist::tasks(), merchants::tasks()]
+        .into_iter()
+        .flatten()
+        .collect()
 }

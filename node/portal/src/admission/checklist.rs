@@ -251,7 +251,7 @@ impl<'a> Checklists<'a> {
         let progress = self.progress(application, step);
         let (detail, record) = self.record(request, application, step, progress);
         let task = merchant_of(application).and_then(|sp| step.task(sp)).and_then(|(task, name, value)| {
-            request.operation_link(task, &page.layout.here, &[(name, &value)]).map(|(_, link)| link)
+            request.task_link(task, &page.layout.here, &[(name, &value)]).map(|(_, link)| link)
         });
         let (link, status) = match progress {
             Progress::Done => (record.or(task), Cell::badge(lang.t("已完成", "Done"), Tone::Good)),

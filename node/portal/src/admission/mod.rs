@@ -48,7 +48,7 @@ async fn list(request: PageRequest) -> PageResult {
     };
     let (current, ..) = LISTS.into_iter().find(|(name, ..)| *name == request.query.get("list")).unwrap_or(LISTS[0]);
     let mut page = PageBuilder::named(&request, APPLICATIONS);
-    page.operation_buttons(&["request_sp_admission"], &[]);
+    page.task_buttons(&["request_sp_admission"], &[]);
     let tabs = LISTS.map(|(name, zh, en)| Tab {
         label: lang.t(zh, en),
         count: Some(all.iter().filter(|row| list_of(row) == name).count()),
@@ -90,15 +90,13 @@ async fn show(request: PageRequest) -> PageResult {
                 "You entered this application, so another reviewer must check it.",
             ));
         }
-        AdmissionStatus::InReview => {
-            page.operation_buttons(&["approve_sp_application", "reject_sp_application"], &values)
-        }
+        AdmissionStatus::InReview => page.task_buttons(&["approve_sp_application", "reject_sp_application"], &values),
         AdmissionStatus::Rejected { reason, .. } => {
             page.warning(&lang.t(format!("申请已驳回：{reason}"), format!("Rejected: {reason}")));
         }
         AdmissionStatus::Admitted { sp, .. } => {
             page.quiet_button(lang.t("商户详情", "Merchant details"), format!("{MERCHANTS}/{sp}"));
-            page.operation_buttons(&["renew_sp_document"], &values);
+            page.task_buttons(&["renew_sp_document"], &values);
             Checklists::of(&state).add(&mut page, row);
         }
     }

@@ -36,7 +36,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
     let is_local = account.home_province == request.portal.province().into();
     if is_local && account.kind == AccountKind::StoredValue && account.balance.is_some_and(|sum| sum != Yuan::ZERO) {
-        let claim = request.operation_link("claim_balance", &path, &[("id", &account.account_id)]);
+        let claim = request.task_link("claim_balance", &path, &[("id", &account.account_id)]);
         claim.into_iter().for_each(|(label, link)| page.quiet_button(label, link));
     }
     page.facts(facts(&request, &account));

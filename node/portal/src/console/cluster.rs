@@ -26,7 +26,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::named(&request, CLUSTER);
     page.live();
     let next = group.unused_number.to_string();
-    page.operation_buttons(&["add_learner"], &[("node", &next)]);
+    page.task_buttons(&["add_learner"], &[("node", &next)]);
     for replica in group.replicas.iter().filter(|replica| replica.is_down()) {
         page.warning(&down_warning(lang, replica.node, since(place(replica).as_ref(), TopologyState::Down)));
     }
@@ -136,10 +136,10 @@ fn add_replica(page: &mut PageBuilder<'_>, group: &Group, replica: &Replica, pla
     }
     let voters = group.replicas.iter().filter(|other| other.votes || other.node == replica.node);
     let voters = voters.map(|voter| voter.node.to_string()).collect::<Vec<_>>().join(",");
-    let promotion = request.operation_link("change_voters", CLUSTER, &[("voters", &voters)]);
+    let promotion = request.task_link("change_voters", CLUSTER, &[("voters", &voters)]);
     let promotion = promotion.filter(|_| !replica.votes && !is_down);
     let promotion = promotion.map(|(_, link)| Cell::text(lang.t("参与投票…", "Let it vote…")).link(link));
-    let removal = request.operation_link("remove_learner", CLUSTER, &[("node", node.as_str())]);
+    let removal = request.task_link("remove_learner", CLUSTER, &[("node", node.as_str())]);
     let link = removal.map(|(_, removal)| {
         if replica.votes {
             Cell::text(lang.t("替换…", "Replace…")).link(format!("{CLUSTER}?{REPLACE}={node}"))
@@ -167,7 +167,7 @@ fn add_replacement(page: &mut PageBuilder<'_>, group: &Group, old: u64) {
     let new = group.unused_number.to_string();
     let back = format!("{CLUSTER}?{REPLACE}={old}");
     let link = |text: String, task: &str, values: &[(&str, &str)]| {
-        request.operation_link(task, &back, values).map(|(_, link)| Cell::text(text).link(link))
+        request.task_link(task, &back, values).map(|(_, link)| Cell::text(text).link(link))
     };
     let text = lang.t(format!("添加学习节点 {new}"), format!("Add node {new} as a learner"));
     let mut steps = Vec::from_iter(link(text, "add_learner", &[("node", new.as_str())]));

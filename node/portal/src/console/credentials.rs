@@ -113,7 +113,7 @@ pub(super) async fn users(request: PageRequest) -> PageResult {
     let mut users = all_users(&request).await?;
     users.retain(|user| request.matches_search(&[&user.name, &role_names(request.lang, &user.grant.roles)]));
     let mut page = PageBuilder::named(&request, USERS);
-    page.operation_buttons(&["add_user", "add_merchant_user", "add_company_user"], &[]);
+    page.task_buttons(&["add_user", "add_merchant_user", "add_company_user"], &[]);
     page.form(Form::search(&request, USERS, request.t("用户名或角色", "User name or role")));
     let last = LastChanges::read(&mut page, "user").await;
     let headings = [
@@ -145,7 +145,7 @@ pub(super) async fn user(request: PageRequest) -> PageResult {
     let Some(user) = found else { return Ok(request.not_found()) };
     let (lang, path) = (request.lang, format!("{USERS}/{}", encoded(&user.name)));
     let mut page = PageBuilder::new(&request, &format!("{} · {}", lang.t("人员", "User"), user.name), &path);
-    page.operation_buttons(&["set_roles", "invite_user"], &[("id", user.name.as_str())]);
+    page.task_buttons(&["set_roles", "invite_user"], &[("id", user.name.as_str())]);
     if request.can(Permission::AuditRead) {
         page.quiet_button(lang.t("操作记录", "Activity"), format!("{AUDIT}?user={}", encoded(&user.name)));
     }
@@ -180,7 +180,7 @@ pub(super) async fn tokens(request: PageRequest) -> PageResult {
     let mut tokens = all_tokens(&request).await?;
     tokens.retain(|token| request.matches_search(&[&token.name, token.maker.as_deref().unwrap_or_default()]));
     let mut page = PageBuilder::named(&request, TOKENS);
-    page.operation_buttons(&["add_channel", "create_token"], &[]);
+    page.task_buttons(&["add_channel", "create_token"], &[]);
     page.form(Form::search(&request, TOKENS, request.t("名称或持有方", "Name or holder")));
     let last = LastChanges::read(&mut page, "token").await;
     add_tokens(&mut page, tokens, &last);
@@ -209,7 +209,7 @@ pub(super) async fn token(request: PageRequest) -> PageResult {
     let kind = if token.maker.is_some() { lang.t("令牌", "Token") } else { lang.t("渠道", "Channel") };
     let mut page = PageBuilder::new(&request, &format!("{kind} · {}", token.name), &path);
     if token.daily_limit.is_some() {
-        page.operation_buttons(&["set_channel", "renew_channel"], &[("id", token.name.as_str())]);
+        page.task_buttons(&["set_channel", "renew_channel"], &[("id", token.name.as_str())]);
     }
     page.facts(token_headings(lang).into_iter().zip(token_cells(&token, lang)).collect());
     changes::add_last(&mut page, "token", &token.name).await;

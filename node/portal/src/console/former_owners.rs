@@ -45,8 +45,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let rows = owners.iter().rev().map(|owner| {
         let wallet = owner.wallet.to_string();
         let balance = state.account(owner.wallet).map(|row| row.available).unwrap_or_default();
-        let claim =
-            request.operation_link("claim_balance", &path, &[("id", &wallet)]).filter(|_| balance.is_positive());
+        let claim = request.task_link("claim_balance", &path, &[("id", &wallet)]).filter(|_| balance.is_positive());
         [
             Cell::time(owner.until),
             Cell::yuan(balance),

@@ -23,7 +23,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     request.require_staff(Permission::ProductRead)?;
     let state = request.or_error_page(request.read(Permission::ProductRead).await)?;
     let mut page = PageBuilder::named(&request, MERCHANTS);
-    page.operation_buttons(&["request_sp_admission"], &[]);
+    page.task_buttons(&["request_sp_admission"], &[]);
     page.form(Form::search(&request, MERCHANTS, request.t("商户名称或编号", "Merchant name or ID")));
     let last = LastChanges::read(&mut page, "sp").await;
     let mut found: Vec<_> = state.sps().filter(|sp| request.matches_search(&[&sp.name, &sp.id.to_string()])).collect();
@@ -91,7 +91,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let id = sp.id.to_string();
     let mut page = console.page(&sp.name, &format!("{MERCHANTS}/{id}"));
     if !sp.suspended {
-        page.operation_buttons(&["upload_product"], &[("sp_id", &id)]);
+        page.task_buttons(&["upload_product"], &[("sp_id", &id)]);
     }
     if let Some(link) = crate::orders::link(&request, &[("sp", &id)]) {
         page.quiet_button(request.t("订单", "Orders"), link);
@@ -104,7 +104,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         page.quiet_button(console.t("协议与费率", "Agreement and fees"), format!("{AGREEMENTS}/sp%3A{id}"));
         page.quiet_button(console.t("结算", "Settlement"), format!("{BALANCES}/sp%3A{id}"));
     }
-    let task = |task| request.operation_link(task, &page.layout.here, &[("id", &id)]);
+    let task = |task| request.task_link(task, &page.layout.here, &[("id", &id)]);
     let tasks = [task("set_sp_webhook"), task(if sp.suspended { "resume_sp" } else { "suspend_sp" })];
     let mut rows = products::rows(&console.state);
     rows.retain(|row| row.sp == sp.id);

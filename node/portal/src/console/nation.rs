@@ -44,7 +44,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         tab(lang.t("昨天", "Yesterday"), console.days_ago(1)),
     ]);
 
-    if let Some((label, link)) = request.operation_link(DISCONNECT, NATION, &[]) {
+    if let Some((label, link)) = request.task_link(DISCONNECT, NATION, &[]) {
         page.quiet_button(label, link);
     }
     let mut approvals: Vec<ApprovalResponse> = Vec::new();

@@ -28,7 +28,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     } else {
         &["install_number_plan", "check_number_plan", "upload_port_file"]
     };
-    page.operation_buttons(operations, &[]);
+    page.task_buttons(operations, &[]);
     page.quiet_button(lang.t("下载号段表", "Download the plan"), FILE);
     if console.state.follows_platform() && !request.portal.province().is_national() {
         page.hint(lang.t("号段表由全国平台统一发布。", "The national platform publishes the number plan."));

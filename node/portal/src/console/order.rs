@@ -140,10 +140,7 @@ async fn add_actions(page: &mut PageBuilder<'_>, order: &OrderResponse) {
         };
         let possible = match &action.amount {
             Some(amount) => {
-                page.operation_buttons(
-                    &[action.action.name()],
-                    &[("id", request.id()), ("amount", &amount.to_string())],
-                );
+                page.task_buttons(&[action.action.name()], &[("id", request.id()), ("amount", &amount.to_string())]);
                 Cell::badge(request.t("可以", "Yes"), Tone::Good)
             }
             None => Cell::text(request.t("不可以", "No")),

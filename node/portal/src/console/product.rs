@@ -31,7 +31,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let mut rows = products::rows(&*request.or_error_page(request.read(Permission::ProductRead).await)?);
     rows.retain(|row| request.matches_search(&[&row.title, &row.product_id, &row.product_code, &row.merchant]));
     let (lang, mut page) = (request.lang, PageBuilder::named(&request, PRODUCTS));
-    page.operation_buttons(&["upload_product"], &[]);
+    page.task_buttons(&["upload_product"], &[]);
     page.form(Form::search(&request, PRODUCTS, lang.t("商品名称、编号或商户", "Product name, ID or merchant")));
     let last = LastChanges::read(&mut page, "product").await;
     let headings = lang.t(["商品", "商户", "类型", "价格", "状态"], ["Product", "Merchant", "Type", "Price", "Status"]);
@@ -113,7 +113,7 @@ pub(crate) fn start<'a>(console: &Console<'a>, product: &Product) -> PageBuilder
     let mut page = console.page(&row.title, &here);
     let is_listed = row.status != ProductStatus::Deleted;
     if is_listed {
-        page.operation_buttons(&["change_product"], &values);
+        page.task_buttons(&["change_product"], &values);
     }
     if let Some(link) = crate::orders::link(request, &[("product", &row.product_id)]) {
         page.quiet_button(lang.t("订单", "Orders"), link);
@@ -165,7 +165,7 @@ pub(crate) fn start<'a>(console: &Console<'a>, product: &Product) -> PageBuilder
 
 fn add_stock(console: &Console<'_>, page: &mut PageBuilder<'_>, product: ProductId) {
     let lang = console.lang;
-    page.operation_buttons(&["load_cards"], &[("id", &product.to_string())]);
+    page.task_buttons(&["load_cards"], &[("id", &product.to_string())]);
     page.heading(lang.t("卡密库存", "Stock of PIN cards"));
     let Some(stock) = console.state.stock(product).filter(|stock| stock.loaded > 0) else {
         page.empty_state(
@@ -184,7 +184,7 @@ fn add_stock(console: &Console<'_>, page: &mut PageBuilder<'_>, product: Product
 fn add_draw(console: &Console<'_>, page: &mut PageBuilder<'_>, product: ProductId) {
     let lang = console.lang;
     let id = product.to_string();
-    page.operation_buttons(&["set_draw"], &[("id", &id)]);
+    page.task_buttons(&["set_draw"], &[("id", &id)]);
     page.heading(lang.t("当前期次", "Current draw"));
     let draw = console.state.draw_of_product(product);
     let Some((draw, record)) = draw.and_then(|draw| Some((draw, console.state.draw_record(product, draw.id)?))) else {
@@ -203,7 +203,7 @@ fn add_draw(console: &Console<'_>, page: &mut PageBuilder<'_>, product: ProductI
         (lang.t("投注截止时间", "Bets close at"), Cell::time(draw.closes_at)),
     ]);
     if record.cancelled.is_none() {
-        page.operation_buttons(&["move_draw_close"], &[("id", &id)]);
-        page.operation_buttons(&["cancel_draw"], &[("id", &id), ("draw_id", &number)]);
+        page.task_buttons(&["move_draw_close"], &[("id", &id)]);
+        page.task_buttons(&["cancel_draw"], &[("id", &id), ("draw_id", &number)]);
     }
 }

@@ -328,7 +328,7 @@ fn add_accounts(page: &mut PageBuilder<'_>, overview: &SubscriberOverview, numbe
     let label_of_amount = lang.t("试算：现在支付多少元", "Check a purchase of (yuan)");
     let amount = Field::amount("amount", label_of_amount).value(request.query.get("amount")).view_option();
     page.form(Form::get(page.layout.here.clone()).field(amount).button(lang.t("试算", "Check")));
-    let change_tier = request.operation_link("record_tier", &page.layout.here, &[("msisdn", number)]);
+    let change_tier = request.task_link("record_tier", &page.layout.here, &[("msisdn", number)]);
     let (caption, link) = change_tier.unzip();
     let tier = Cell::text(overview.tier.label(lang)).link_if(link).caption(caption.unwrap_or_default());
     page.facts(vec![

@@ -418,5 +418,5 @@ fn add_plan_check(page: &mut PageBuilder<'_>, response: &Value) {
     });
     let table = Table::new(lang.t(["号段", "归属省", "用户数"], ["Block", "Home province", "Subscribers"]));
     page.section(lang.t("保留原归属的号段", "Blocks that keep their home"), table.with_rows(rows));
-    page.operation_buttons(&["install_number_plan"], &[]);
+    page.task_buttons(&["install_number_plan"], &[]);
 }

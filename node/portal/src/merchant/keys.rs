@@ -19,7 +19,7 @@ pub(crate) async fn render(mut page: PageBuilder<'_>, sp: SpId) -> PageResult {
     let lang = request.lang;
     let id = sp.to_string();
     let SpKeysResponse { keys, .. } = request.or_error_page(request.api().call(endpoints::sp_keys(&id)).await)?;
-    page.operation_buttons(&["set_sp_key"], &[("id", &id)]);
+    page.task_buttons(&["set_sp_key"], &[("id", &id)]);
     page.hint(lang.t(
         "密钥用于验证商户接口请求的签名。新密钥经复核后在此列出。",
         "These keys verify the signatures of the merchant's requests. A new one is listed after its approval.",

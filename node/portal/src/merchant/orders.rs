@@ -37,10 +37,10 @@ pub(super) async fn show_one(request: PageRequest) -> PageResult {
         OrderStatus::Reserved => &["reverse_order"],
         _ => &[],
     };
-    page.operation_buttons(tasks, &[("id", request.id())]);
+    page.task_buttons(tasks, &[("id", request.id())]);
     add_shipment_button(&mut page, &order);
     if let Some(refundable) = order.refundable() {
-        page.operation_buttons(&["refund_order"], &[("id", request.id()), ("amount", &refundable.to_string())]);
+        page.task_buttons(&["refund_order"], &[("id", request.id()), ("amount", &refundable.to_string())]);
     }
     Ok(page.render(None))
 }

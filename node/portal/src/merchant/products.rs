@@ -16,7 +16,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let mut all = rows(&*request.or_error_page(request.read(Permission::SpOwn).await)?);
     all.retain(|row| row.sp == sp && request.matches_search(&[&row.title, &row.product_id, &row.product_code]));
     let mut page = PageBuilder::new(&request, request.t("我的商品", "My products"), SP_PRODUCTS);
-    page.operation_buttons(&["upload_product"], &[]);
+    page.task_buttons(&["upload_product"], &[]);
     page.form(Form::search(&request, SP_PRODUCTS, request.t("商品名称或编号", "Product name or ID")));
 
     let table = Table::new([

@@ -30,7 +30,6 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 fn render(console: &Console<'_>, sp: SpId, problem: Option<&ApiProblem>) -> Response {
     let (counterparty, mut page) = (Counterparty::Sp(sp), console.page(console.t("结算", "Settlement"), SETTLEMENT));
-    upload::explain(console, &mut page, problem);
     if console.request.query.non_empty("repeated").is_some() {
         page.note(
             console

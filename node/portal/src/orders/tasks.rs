@@ -65,6 +65,6 @@ pub(crate) fn tasks() -> Vec<Task> {
 pub(crate) fn add_shipment_button(page: &mut PageBuilder<'_>, order: &OrderResponse) {
     let is_kept = matches!(order.status, OrderStatus::Delivered | OrderStatus::PartlyRefunded);
     if is_kept && order.shipment.as_ref().is_some_and(|shipment| shipment.status == ShipmentStatus::NotShipped) {
-        page.operation_buttons(&["record_shipment"], &[("id", &order.order_id.to_string())]);
+        page.task_buttons(&["record_shipment"], &[("id", &order.order_id.to_string())]);
     }
 }

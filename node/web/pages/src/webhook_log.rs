@@ -67,7 +67,7 @@ pub fn add(page: &mut PageBuilder<'_>, sp: SpId, log: WebhookLogResponse, orders
     let (request, lang) = (page.request, page.layout.lang);
     let order =
         |id: &str, webhook: &str| Cell::text(id).link_if(orders.map(|path| format!("{path}/{id}"))).caption(webhook);
-    page.operation_buttons(&["set_sp_webhook"], &[("id", &sp.to_string())]);
+    page.task_buttons(&["set_sp_webhook"], &[("id", &sp.to_string())]);
     add_warning(page, &log);
 
     page.heading(lang.t("待发送", "Pending"));

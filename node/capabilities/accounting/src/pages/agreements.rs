@@ -100,7 +100,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
     let state = &console.state;
     let mut page = console.nav_page(AGREEMENTS);
-    if let Some((_, link)) = request.operation_link("set_agreement", AGREEMENTS, &[]) {
+    if let Some((_, link)) = request.task_link("set_agreement", AGREEMENTS, &[]) {
         page.button(console.t("签订或修改协议", "Make or edit an agreement"), link);
     }
     page.hint(console.t(
@@ -155,13 +155,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let mut page = console.page(&format!("{} · {}", console.t("协议", "Agreement"), console.party(&party)), &here);
     let subject = [("counterparty", request.id())];
     if has_agreement(&party) {
-        page.operation_buttons(&["set_agreement"], &subject);
+        page.task_buttons(&["set_agreement"], &subject);
     }
     if let Counterparty::Sp(sp) = party {
-        page.operation_buttons(&["set_fee_plan"], &[("id", &sp.to_string())]);
+        page.task_buttons(&["set_fee_plan"], &[("id", &sp.to_string())]);
     }
     if party.settlement_account().is_some() {
-        page.operation_buttons(&["set_payout_account"], &subject);
+        page.task_buttons(&["set_payout_account"], &subject);
         let account = current_account(state, &party).unwrap_or_else(|| console.t("未设置", "Not set").to_owned());
         page.facts(vec![(console.t("收款账户", "Payout account"), Cell::text(account))]);
     }

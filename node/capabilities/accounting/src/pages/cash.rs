@@ -67,8 +67,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 pub(super) async fn apply(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::CashApply).await?;
     match console.change(&["statement-entries", request.id(), "allocations"], request_body(&request.form)).await {
-        Ok(IgnoredAny) => Ok(request.redirect(PENDING_APPROVALS)),
-        Err(problem) => render(&console, Some(&problem)),
+        Err(problem) if !super::awaits_approval(&problem) => render(&console, Some(&problem)),
+        Ok(IgnoredAny) | Err(_) => Ok(request.redirect(PENDING_APPROVALS)),
     }
 }
 
@@ -150,7 +150,7 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> Result<Respons
         add_forms(console, &mut page, entry, &here);
         if console.state.is_returnable(entry) {
             let fen = console.state.unapplied(entry.id).as_fen().to_string();
-            page.operation_buttons(&["return_receipt"], &[("id", &entry.id.to_string()), ("amount_fen", &fen)]);
+            page.task_buttons(&["return_receipt"], &[("id", &entry.id.to_string()), ("amount_fen", &fen)]);
         }
     }
     Ok(page.render(problem))

@@ -3,7 +3,6 @@
 use axum::http::StatusCode;
 use mpss_client::{FileCheckResponse, FileImportResponse, FileParseError};
 use mpss_domain::staff::Permission;
-use mpss_http::ErrorCode;
 use mpss_pages::builder::{Cell, Table};
 use mpss_pages::console::Console;
 use mpss_pages::notice;
@@ -33,7 +32,7 @@ pub(super) async fn upload(mut request: PageRequest) -> PageResult {
         })
     };
     Ok(result.unwrap_or_else(|problem| {
-        if problem.code == ErrorCode::AwaitsApproval.code() {
+        if super::awaits_approval(&problem) {
             request.redirect(&notice::link(OVERVIEW, "awaits_approval"))
         } else {
             overview::build(&console).render(Some(&problem))

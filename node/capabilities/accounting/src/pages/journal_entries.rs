@@ -14,7 +14,7 @@ pub(super) const ENTRIES: &str = "/finance/ledger/entries";
 pub(super) async fn list(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::AccountingRead).await?;
     let mut page = console.page(console.t("手工凭证", "Manual journal entries"), ENTRIES);
-    page.operation_buttons(&["post_journal_entry"], &[]);
+    page.task_buttons(&["post_journal_entry"], &[]);
     let mut all: Vec<_> = console.state.journal_entries().collect();
     all.reverse();
     let table = Table::new(console.t(
@@ -38,7 +38,7 @@ fn cells(console: &Console<'_>, row: &JournalEntry) -> [Cell; 8] {
         (Some(original), _) => Cell::text(console.t("原凭证", "Reverses")).caption(original),
         (None, Some(reversal)) => Cell::text(console.t("冲销凭证", "Reversed by")).caption(reversal),
         (None, None) => {
-            let link = console.request.operation_link("reverse_journal_entry", ENTRIES, &[("id", &row.id.to_string())]);
+            let link = console.request.task_link("reverse_journal_entry", ENTRIES, &[("id", &row.id.to_string())]);
             link.map(|(label, link)| Cell::text(label).link(link)).unwrap_or_default()
         }
     };

@@ -30,7 +30,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let text = request.query.non_empty("period").unwrap_or(&today[..7]);
     let figures = read(&console, text).await;
     let mut page = console.nav_page(LEDGER);
-    page.operation_buttons(&["post_journal_entry"], &[]);
+    page.task_buttons(&["post_journal_entry"], &[]);
     page.links(vec![
         Cell::text(console.t("手工凭证", "Manual journal entries")).link(ENTRIES),
         Cell::text(console.t("会计科目表", "Chart of accounts")).link(CHART),
@@ -135,7 +135,7 @@ pub(super) async fn chart(request: PageRequest) -> PageResult {
         page.hint(console.t("点击平台科目，可修改其编码和名称。", "Select an account to edit its code and name."));
     }
     let table = page.listing(table, console.state.chart(), |row| {
-        let link = request.operation_link("set_chart_of_accounts", CHART, &[("account", &row.account)]);
+        let link = request.task_link("set_chart_of_accounts", CHART, &[("account", &row.account)]);
         let account = Cell::text(days::account(&console, &row.account)).link_if(link.map(|(_, link)| link));
         [account, Cell::text(row.code), Cell::text(row.name)]
     });

@@ -4,6 +4,8 @@
 //! Each page reads one state snapshot. Changes go through the API as the signed-in user, so maker-checker, permissions
 //! and auditing apply as for any API client. The permission table determines which pages and forms a user sees.
 
+use mpss_api::ApiProblem;
+use mpss_http::ErrorCode;
 use mpss_pages::page::Page;
 use mpss_pages::routes::{
     ADJUSTMENTS, AGREEMENTS, CASH, CDR_FILES, CUSTODY, DAYS, DIFFERENCES, LEDGER, OVERVIEW, REPORTS, SETTLEMENTS,
@@ -81,4 +83,9 @@ pub(crate) fn pages() -> Vec<Page> {
         Page::at(REPORTS).get(reports::show),
         Page::at("/finance/reports/file").get(reports::file),
     ]
+}
+
+/// Returns `true` if the API has accepted a request that now waits for its checker.
+fn awaits_approval(problem: &ApiProblem) -> bool {
+    problem.code == ErrorCode::AwaitsApproval.code()
 }

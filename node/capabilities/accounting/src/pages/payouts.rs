@@ -144,6 +144,7 @@ pub(super) async fn instruct(request: PageRequest) -> PageResult {
     };
     Ok(match made.await {
         Ok(PayoutFileResponse { payout_file_id }) => request.redirect(&format!("{PAYOUTS}/{payout_file_id}")),
+        Err(problem) if super::awaits_approval(&problem) => request.redirect(PENDING_APPROVALS),
         Err(problem) => settlements::build(&console).render(Some(&problem)),
     })
 }
@@ -156,8 +157,8 @@ pub(super) async fn cancel(request: PageRequest) -> PageResult {
         console.change(&["payout-files", request.id(), "cancellation"], body).await
     };
     match requested.await {
-        Ok(IgnoredAny) => Ok(request.redirect(PENDING_APPROVALS)),
-        Err(problem) => render(&console, Some(&problem)),
+        Err(problem) if !super::awaits_approval(&problem) => render(&console, Some(&problem)),
+        Ok(IgnoredAny) | Err(_) => Ok(request.redirect(PENDING_APPROVALS)),
     }
 }
 

@@ -41,8 +41,8 @@ pub(super) async fn release(request: PageRequest) -> PageResult {
         Err(error) => return Ok(build(&console).render_with(StatusCode::BAD_REQUEST, Some(error))),
     };
     Ok(match console.change(&["payout-hold", "release"], body).await {
-        Ok(IgnoredAny) => request.redirect(PENDING_APPROVALS),
-        Err(problem) => build(&console).render(Some(&problem)),
+        Err(problem) if !super::awaits_approval(&problem) => build(&console).render(Some(&problem)),
+        Ok(IgnoredAny) | Err(_) => request.redirect(PENDING_APPROVALS),
     })
 }
 

@@ -18,11 +18,9 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let account = agreements::current_account(state, &payee);
     let mut page = console.page(console.t("手续费结转", "Fee sweep"), SWEEP);
     if account.is_some() && limits.available().is_positive() {
-        page.operation_buttons(&["sweep_fees"], &[("amount_fen", &limits.available().to_string())]);
+        page.task_buttons(&["sweep_fees"], &[("amount_fen", &limits.available().to_string())]);
     }
-    if let Some((_, link)) =
-        request.operation_link("set_payout_account", SWEEP, &[("counterparty", &payee.to_string())])
-    {
+    if let Some((_, link)) = request.task_link("set_payout_account", SWEEP, &[("counterparty", &payee.to_string())]) {
         page.button(console.t("设置自有资金账户", "Set the company account"), link);
     }
     page.figures(vec![

@@ -35,7 +35,7 @@ async fn list(request: PageRequest) -> PageResult {
     let mut approvals = forms::pending(&request).await;
     approvals.retain(|approval| forms::needs(approval, Permission::ServiceAgreementPublish));
     let mut page = PageBuilder::named(&request, SERVICE_AGREEMENTS);
-    page.operation_buttons(&["publish_service_agreement"], &[]);
+    page.task_buttons(&["publish_service_agreement"], &[]);
     forms::add_pending(&mut page, &approvals);
     if found.sending_notices {
         page.note(

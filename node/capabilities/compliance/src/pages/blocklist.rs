@@ -94,7 +94,7 @@ async fn list(request: PageRequest) -> PageResult {
     approvals.retain(|approval| forms::needs(approval, Permission::BlocklistSet));
 
     let mut page = PageBuilder::named(&request, BLOCKLIST);
-    page.operation_buttons(&["add_blocklist_entry", "search_person"], &[]);
+    page.task_buttons(&["add_blocklist_entry", "search_person"], &[]);
     forms::add_pending(&mut page, &approvals);
     let views = BlocklistStatus::options(lang).into_iter().chain([("all", lang.t("全部", "All"))]);
     let tabs = views.map(|(name, label)| Tab {

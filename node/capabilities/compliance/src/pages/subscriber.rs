@@ -44,8 +44,7 @@ pub async fn subscriber_sections(page: &mut PageBuilder<'_>, number: &str) {
         page.section(lang.t("最近的风险事件", "Recent risk cases"), cases::table(request, &found.cases));
         page.hint(confidential);
     }
-    if let Some((label, link)) = request.operation_link("add_blocklist_entry", &page.layout.here, &[("msisdn", number)])
-    {
+    if let Some((label, link)) = request.task_link("add_blocklist_entry", &page.layout.here, &[("msisdn", number)]) {
         page.quiet_button(label, link);
     }
 }

@@ -23,7 +23,7 @@ pub(super) fn addition(company: &Company<'_>) -> Option<(&'static str, String)> 
         [(only, _)] => values.push(("payer_id", only)),
         _ => {}
     }
-    company.request.operation_link("add_member", &company.path(MEMBERS), &values)
+    company.request.task_link("add_member", &company.path(MEMBERS), &values)
 }
 
 /// Leads to the form for a new member. This path needs no ids, so the start page and the guides can name it.
@@ -131,7 +131,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let coverage = &member.coverage;
     let mut page = company.page(member.msisdn.as_str(), &format!("{MEMBERS}/{number}"));
     let ids = [("id", company.id()), ("msisdn", number)];
-    page.operation_buttons(&["set_member"], &ids);
+    page.task_buttons(&["set_member"], &ids);
     page.facts(vec![
         (lang.t("付费账户", "Payer account"), company.payer_cell(&coverage.payer_id)),
         (lang.t("代付规则", "Rule"), Cell::text(labels::rule(lang, coverage))),

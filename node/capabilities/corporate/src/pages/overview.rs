@@ -36,7 +36,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         page.button(label, link);
     }
     if company.customer.status == CorporateStatus::Active {
-        page.operation_buttons(&["open_payer_account"], &[("id", company.id())]);
+        page.task_buttons(&["open_payer_account"], &[("id", company.id())]);
     }
     payer::add_customer_warning(&company, &mut page);
     for (payer, _, collections) in &shown {
@@ -87,7 +87,7 @@ fn add_totals(
         let may_prepay = payer.is_covering && company.request.can(Permission::PayerPrepay);
         let prepayment = may_prepay.then(|| (company.t("预存", "Prepay"), here));
         let ids = [("id", company.id()), ("payer", payer.payer_id.as_str())];
-        let edit = company.request.operation_link("change_payer_account", &company.path(""), &ids);
+        let edit = company.request.task_link("change_payer_account", &company.path(""), &ids);
         let links = prepayment.into_iter().chain(edit.filter(|_| payer.status != PayerStatus::Closed));
         page.links(links.map(|(label, link)| Cell::text(label).link(link)).collect());
     });

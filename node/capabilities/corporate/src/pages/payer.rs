@@ -152,8 +152,8 @@ async fn render(company: &Company<'_>, problem: Option<&ApiProblem>) -> PageResu
     );
     if payer.status != PayerStatus::Closed {
         let ids = [("id", company.id()), ("payer", payer.payer_id.as_str())];
-        page.operation_buttons(&["change_payer_account"], &ids);
-        if let Some((label, link)) = request.operation_link("close_payer_account", &page.layout.here, &ids) {
+        page.task_buttons(&["change_payer_account"], &ids);
+        if let Some((label, link)) = request.task_link("close_payer_account", &page.layout.here, &ids) {
             page.quiet_button(label, link);
         }
     }

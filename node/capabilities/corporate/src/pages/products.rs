@@ -18,7 +18,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let cursor = request.query.non_empty("cursor");
     let found = read(&request, members::products(company.id(), &[]).optional_query("cursor", cursor)).await?;
     let mut page = company.page(lang.t("集团产品", "Corporate products"), PATH);
-    page.operation_buttons(&["add_corporate_product"], &[("id", company.id())]);
+    page.task_buttons(&["add_corporate_product"], &[("id", company.id())]);
     page.hint(lang.t(
         "专线、固话等集团产品由客户经理登记，只能全额代付。",
         "Corporate products, such as leased lines and landlines, are registered by the account manager. They \
@@ -62,7 +62,7 @@ fn links(company: &Company<'_>, product: &CorporateProductResponse) -> [Cell; 3]
         values.push(("payer_id", only));
     }
     let link = |task: &str, can_work: bool| {
-        let found = company.request.operation_link(task, &company.path(PATH), &values).filter(|_| can_work);
+        let found = company.request.task_link(task, &company.path(PATH), &values).filter(|_| can_work);
         found.map(|(label, link)| Cell::text(label).link(link)).unwrap_or_default()
     };
     let is_covered = product.coverage.is_some();

@@ -50,7 +50,7 @@ pub fn add_tasks(page: &mut PageBuilder<'_>, msisdn: Msisdn, status: &RecoveryRe
     let (number, back) = (msisdn.to_string(), page.layout.here.clone());
     let possible = tasks.into_iter().filter(|(_, is_possible)| *is_possible);
     let mut links: Vec<_> =
-        possible.filter_map(|(task, _)| request.operation_link(task, &back, &[("msisdn", &number)])).collect();
+        possible.filter_map(|(task, _)| request.task_link(task, &back, &[("msisdn", &number)])).collect();
     links.push((lang.t("新建工单", "New work order"), format!("{WORK_ORDERS}/new?msisdn={number}")));
     links.push((
         lang.t("冻结、解冻或销户", "Freeze, unfreeze or close"),

@@ -50,8 +50,8 @@ fn every_task_is_linked_and_every_link_has_a_task() {
     assert_eq!(SITE_MAP.tasks.all().iter().filter(is_unlinked).map(Task::id).collect::<Vec<_>>(), [""; 0]);
 
     let sources: String = sources.split_whitespace().collect();
-    let lists = between(&sources, "operation_buttons(&[", "]");
-    let linked = ["operation_link(\"", "row_action(\""].into_iter().flat_map(|start| between(&sources, start, "\""));
+    let lists = between(&sources, "task_buttons(&[", "]");
+    let linked = ["task_link(\"", "row_action(\""].into_iter().flat_map(|start| between(&sources, start, "\""));
     let listed = lists.iter().flat_map(|list| list.split('"').skip(1).step_by(2).map(str::to_owned));
     let linked: Vec<_> = linked.chain(listed).collect();
     assert!(linked.len() > 30, "{linked:?}");

@@ -16,7 +16,7 @@ impl PageRequest {
 
     /// Returns the button label and the URL of a task's form with `values`, if the user may do it. The form links
     /// `back` to the given path.
-    pub fn operation_link(&self, id: &str, back: &str, values: &[(&str, &str)]) -> Option<(&'static str, String)> {
+    pub fn task_link(&self, id: &str, back: &str, values: &[(&str, &str)]) -> Option<(&'static str, String)> {
         let task = self.task(id)?;
         let mut query = form_urlencoded::Serializer::new(String::new());
         query.extend_pairs(values).append_pair(BACK, back);
@@ -35,9 +35,9 @@ impl PageRequest {
 
 impl PageBuilder<'_> {
     /// Adds a button for each of the tasks `ids` that the user may do, with `values` filled in.
-    pub fn operation_buttons(&mut self, ids: &[&str], values: &[(&str, &str)]) {
+    pub fn task_buttons(&mut self, ids: &[&str], values: &[(&str, &str)]) {
         for id in ids {
-            if let Some((title, link)) = self.request.operation_link(id, &self.layout.here, values) {
+            if let Some((title, link)) = self.request.task_link(id, &self.layout.here, values) {
                 self.button(title, link);
             }
         }

@@ -89,11 +89,11 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::new(&request, &title, &format!("{MERCHANTS}/{id}/supervision"));
     // The first review of a merchant without a grade is the setting of one.
     if supervision.standing.risk_grade.is_some() {
-        page.operation_buttons(&["record_sp_review"], &[("id", &id)]);
+        page.task_buttons(&["record_sp_review"], &[("id", &id)]);
     }
-    page.operation_buttons(&["set_sp_grade"], &[("id", &id)]);
+    page.task_buttons(&["set_sp_grade"], &[("id", &id)]);
     if let Some(application) = supervision.application_id.as_deref() {
-        page.operation_buttons(&["renew_sp_document"], &[("id", application)]);
+        page.task_buttons(&["renew_sp_document"], &[("id", application)]);
     }
     page.quiet_button(lang.t("商户详情", "Merchant details"), format!("{MERCHANTS}/{id}"));
     add_licence_notice(&mut page, &state, sp.id);
@@ -154,7 +154,7 @@ fn add_terms(page: &mut PageBuilder<'_>, supervision: &SpSupervisionResponse) {
     ));
     let counterparty = format!("sp:{}", supervision.standing.sp_id);
     let values = [("counterparty", counterparty.as_str())];
-    if let Some((_, link)) = request.operation_link("set_agreement", &page.layout.here, &values) {
+    if let Some((_, link)) = request.task_link("set_agreement", &page.layout.here, &values) {
         page.links(vec![Cell::text(lang.t("按建议修改协议", "Put the proposal in the agreement")).link(link)]);
     }
 }

@@ -191,9 +191,9 @@ async fn show(request: PageRequest) -> PageResult {
     let values = Values::new(lang, &console.state);
     let mut page = PageBuilder::new(&request, pick(lang, topic.title), &path_of(topic));
     if request.portal.province().is_national() {
-        page.operation_buttons(&[&tasks::id(topic, true)], &[]);
+        page.task_buttons(&[&tasks::id(topic, true)], &[]);
     }
-    page.operation_buttons(&[&tasks::id(topic, false)], &[]);
+    page.task_buttons(&[&tasks::id(topic, false)], &[]);
     page.quiet_button(lang.t("全部策略", "All policies"), POLICIES);
     if !request.can(Permission::PolicySet) && !upload::may_publish(&request) {
         page.hint(upload::who_may_change(lang));

@@ -36,7 +36,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let call = phone_bills::files(&present(&request.query, &["cursor"]));
     let found = request.or_error_page(request.api().call(call).await)?;
     let mut page = PageBuilder::named(&request, BILL_FILES);
-    page.operation_buttons(&["upload_phone_bill_file"], &[]);
+    page.task_buttons(&["upload_phone_bill_file"], &[]);
     page.hint(lang.t(
         "请在每月 4 日前导入上月账单，以便 5 日托收。文件经复核通过后才会列入下表。",
         "Import last month's bills by the 4th, for the collection on the 5th. A file is listed once it is approved.",
@@ -70,8 +70,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     page.button(lang.t("逐行结果", "Results by line"), format!("{here}/results"));
     page.quiet_button(lang.t("← 返回", "← Back"), BILL_FILES);
     // The cancellation has its own page, because a reload would collapse a confirmation on this one.
-    let cancellation =
-        request.operation_link("cancel_phone_bill_file", &here, &[("number", number.to_string().as_str())]);
+    let cancellation = request.task_link("cancel_phone_bill_file", &here, &[("number", number.to_string().as_str())]);
     if let Some((_, link)) =
         cancellation.filter(|_| matches!(file.status, PhoneBillFileStatus::Queued | PhoneBillFileStatus::Deciding))
     {

@@ -70,7 +70,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
     let found = request.or_error_page(find(&request, text, &filters).await)?;
 
     let mut page = PageBuilder::named(&request, CORPORATE);
-    page.operation_buttons(&["admit_corporate_customer"], &[]);
+    page.task_buttons(&["admit_corporate_customer"], &[]);
     let statuses = CustomerStatus::ALL.iter().map(|status| (status.name(), labels::name(lang, status.name())));
     let statuses = [("", lang.t("全部", "All"))].into_iter().chain(statuses);
     let wanted = lang.t("名称、编号或信用代码", "Name, ID or credit code");

@@ -23,7 +23,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let is_open = matches!(customer.status, CorporateStatus::Active | CorporateStatus::Suspended);
     let id = [("id", customer.corporate_id.as_str())];
     if customer.status == CorporateStatus::Active {
-        page.operation_buttons(&["open_payer_account"], &id);
+        page.task_buttons(&["open_payer_account"], &id);
     }
     if is_open {
         add_changes(&mut page, customer);
@@ -56,7 +56,7 @@ fn add_changes(page: &mut PageBuilder<'_>, customer: &CorporateCustomerResponse)
         ("close_corporate_customer", &[id]),
     ];
     for (task, values) in tasks {
-        if let Some((label, link)) = page.request.operation_link(task, &page.layout.here, values) {
+        if let Some((label, link)) = page.request.task_link(task, &page.layout.here, values) {
             page.quiet_button(label, link);
         }
     }
@@ -72,9 +72,9 @@ fn add_payers(page: &mut PageBuilder<'_>, payers: &[PayerResponse]) {
         let ids = [("id", payer.corporate_id.as_str()), ("payer", payer.payer_id.as_str())];
         let back = page.layout.here.as_str();
         let is_closed = payer.status == PayerStatus::Closed;
-        let edit = request.operation_link("change_payer_account", back, &ids).filter(|_| !is_closed);
+        let edit = request.task_link("change_payer_account", back, &ids).filter(|_| !is_closed);
         // Closing again repeats a return of prepaid money that the bank has declined.
-        let close = request.operation_link("close_payer_account", back, &ids);
+        let close = request.task_link("close_payer_account", back, &ids);
         let close = close.filter(|_| !is_closed || payer.prepaid != Yuan::ZERO);
         table.row([
             Cell::text(&payer.name).link(payer_link(&payer.corporate_id, &payer.payer_id)).caption(&payer.payer_id),
@@ -136,8 +136,7 @@ fn add_documents(page: &mut PageBuilder<'_>, customer: &CorporateCustomerRespons
         let number = document.number.as_str();
         let until = document.valid_until.as_str();
         let values = [("id", customer.corporate_id.as_str()), ("document.kind", kind)];
-        let renewal =
-            request.operation_link("renew_corporate_document", &page.layout.here, &values).filter(|_| is_open);
+        let renewal = request.task_link("renew_corporate_document", &page.layout.here, &values).filter(|_| is_open);
         let has_expired = until < today.as_str();
         table.row([
             Cell::text(label(lang, kind)).caption(&document.file),
@@ -148,7 +147,7 @@ fn add_documents(page: &mut PageBuilder<'_>, customer: &CorporateCustomerRespons
     }
     page.section(lang.t("证照", "Documents"), table);
     let id = [("id", customer.corporate_id.as_str())];
-    let addition = request.operation_link("renew_corporate_document", &page.layout.here, &id).filter(|_| is_open);
+    let addition = request.task_link("renew_corporate_document", &page.layout.here, &id).filter(|_| is_open);
     page.links(Vec::from_iter(addition.map(|(_, link)| Cell::text(lang.t("添加证照", "Add a document")).link(link))));
 }
 
@@ -174,7 +173,7 @@ fn add_administrators(page: &mut PageBuilder<'_>, id: &str, is_open: bool) {
     if !is_open {
         return;
     }
-    if let Some((_, link)) = request.operation_link("add_company_user", &page.layout.here, &[("corporate_id", id)]) {
+    if let Some((_, link)) = request.task_link("add_company_user", &page.layout.here, &[("corporate_id", id)]) {
         return page.links(vec![Cell::text(lang.t("邀请管理员", "Invite an administrator")).link(link)]);
     }
     page.hint(lang.t(

@@ -281,7 +281,7 @@ async fn statement_entry_is_applied_undone_and_returned_with_a_checker() {
     assert!(!shown.contains("own_funds") && !shown.contains("statement_entry"), "{shown}");
     checker.approve(&site.pending_requests()[0]).await;
     assert_eq!(fixture.suspense(), 0);
-    maker.submit(&page, &page, &[("undo", "yes"), ("note", "not ours")]).await;
+    assert_eq!(maker.submit(&page, &page, &[("undo", "yes"), ("note", "not ours")]).await.location, QUEUE);
     checker.assert_contains(QUEUE, &["Allocations to undo"]).await;
     checker.approve(&site.pending_requests()[0]).await;
     assert_eq!(fixture.suspense(), 700);
