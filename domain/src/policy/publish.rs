@@ -89,30 +89,30 @@ impl State {
     /// declined or changed them, or they contradicted its other values.
     #[must_use]
     pub fn keys_unlike_publications(&self) -> Vec<String> {
-        self.published_keys(false)
+        published_keys(self, false)
     }
 
     /// Returns the keys whose active values are those that the national platform has published.
     #[must_use]
     pub fn keys_from_publications(&self) -> Vec<String> {
-        self.published_keys(true)
+        published_keys(self, true)
     }
+}
 
-    fn published_keys(&self, are_same: bool) -> Vec<String> {
-        let rows = &self.policy_rows;
-        let mut published = BTreeMap::new();
-        for row in rows.publications.iter().filter(|row| row.active_from <= self.now) {
-            let is_waiting = rows.scheduled.iter().any(|change| change.publication == Some(row.id));
-            published
-                .extend(row.settings.iter().map(|setting| (&setting.key, (!is_waiting).then_some(&setting.value))));
-        }
-        if published.is_empty() {
-            return Vec::new();
-        }
-        let found = self.policies().keys().into_iter().filter(|own| {
-            let value = published.get(&own.key).copied().flatten();
-            value.is_some_and(|value| is_same(value, &own.value) == are_same)
-        });
-        found.map(|own| own.key).collect()
+/// Returns the keys whose values in force are, or are not, those that the platform has published.
+fn published_keys(state: &State, are_same: bool) -> Vec<String> {
+    let rows = &state.policy_rows;
+    let mut published = BTreeMap::new();
+    for row in rows.publications.iter().filter(|row| row.active_from <= state.now) {
+        let is_waiting = rows.scheduled.iter().any(|change| change.publication == Some(row.id));
+        published.extend(row.settings.iter().map(|setting| (&setting.key, (!is_waiting).then_some(&setting.value))));
     }
+    if published.is_empty() {
+        return Vec::new();
+    }
+    let found = state.policies().keys().into_iter().filter(|own| {
+        let value = published.get(&own.key).copied().flatten();
+        value.is_some_and(|value| is_same(value, &own.value) == are_same)
+    });
+    found.map(|own| own.key).collect()
 }

@@ -64,6 +64,7 @@ mod settings_file;
 mod sites;
 mod sp;
 mod staff;
+mod staff_commands;
 mod staff_link;
 mod status;
 pub mod stop_signal;
@@ -154,7 +155,7 @@ fn execute(subcommand: &Subcommand, printer: &mut Printer) -> Result<(), Failure
             DataSubcommand::Import(arguments) => import::run(arguments, printer),
             DataSubcommand::Export(arguments) => export::run(arguments, printer),
         },
-        Subcommand::Staff(subcommand) => staff::run(subcommand, printer),
+        Subcommand::Staff(subcommand) => staff_commands::run(subcommand, printer),
         Subcommand::Finance(subcommand) => match subcommand {
             FinanceSubcommand::Recon(arguments) => recon::run(arguments, printer),
             FinanceSubcommand::ReadFile(arguments) => read_file::run(arguments, printer),

@@ -15,46 +15,14 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::arguments::staff::{
-    AdminSubcommand, GrantArguments, OperatorArguments, ReportArguments, SalesSubcommand, StaffArguments,
-    StaffSubcommand, TokenSubcommand, UserSubcommand,
+    GrantArguments, OperatorArguments, ReportArguments, StaffArguments, TokenSubcommand, UserSubcommand,
 };
 use super::group::body_of;
 use super::rows::table;
-use super::{Failure, Printer, account, api, approval, client_runtime, error_chain, product, sp, staff_link};
+use super::{Failure, Printer, approval, client_runtime, error_chain, staff_link};
 
 /// Interval between two reads of a record that a command waits for.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
-
-pub(super) fn run(command: &StaffSubcommand, printer: &mut Printer) -> Result<(), Failure> {
-    match command {
-        StaffSubcommand::Login { url, province, name, ca, json } => {
-            printer.set_json(*json);
-            login(url, *province, name, ca, printer)
-        }
-        StaffSubcommand::Approval { options, action } => {
-            approval::run(&connect(options, printer)?, action, options.wait, printer)
-        }
-        StaffSubcommand::Api { options, action } => api::run(connect(options, printer)?, action, options.wait, printer),
-        StaffSubcommand::Admin(command) => match command {
-            AdminSubcommand::User { options, action } => user(options, action, printer),
-            AdminSubcommand::Token { options, action } => token(options, action, printer),
-            AdminSubcommand::Permissions { role, json } => permissions(role.as_deref(), *json, printer),
-            AdminSubcommand::Policy { options, action } => super::policy::run(options, action, printer),
-            AdminSubcommand::Numbers { options, action } => super::numbers::run(options, action, printer),
-            AdminSubcommand::Audit { options, action } => super::audit::run(options, action, printer),
-            AdminSubcommand::Risk(action) => super::risk::run(action, printer),
-        },
-        StaffSubcommand::Sales(command) => match command {
-            SalesSubcommand::Sp { options, action } => {
-                sp::run(&connect(options, printer)?, action, options.wait, printer)
-            }
-            SalesSubcommand::Product { options, action } => {
-                product::run(&connect(options, printer)?, action, options.wait, printer)
-            }
-            SalesSubcommand::Account(action) => account::run(action, printer),
-        },
-    }
-}
 
 /// Returns the URL in `--url`, without a final slash.
 pub(super) fn url_of(operator: &OperatorArguments) -> Result<&str, Failure> {
@@ -64,7 +32,7 @@ pub(super) fn url_of(operator: &OperatorArguments) -> Result<&str, Failure> {
 }
 
 /// Applies `--json`, and returns a client of the node in `--url`.
-fn connect(options: &StaffArguments, printer: &mut Printer) -> Result<OperatorClient, Failure> {
+pub(super) fn connect(options: &StaffArguments, printer: &mut Printer) -> Result<OperatorClient, Failure> {
     printer.set_json(options.json);
     OperatorClient::of(&options.operator)
 }
@@ -243,7 +211,7 @@ pub(super) fn read_settings(config: &Path) -> Result<LoadedSettings, Failure> {
     })
 }
 
-fn permissions(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), Failure> {
+pub(super) fn permissions(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Result<(), Failure> {
     let names = |roles: &[Role]| roles.iter().map(|role| role.name()).collect::<Vec<_>>();
     if role.is_some_and(|role| !names(&Role::ALL).contains(&role)) {
         return Err(Failure::usage(format!("--role: one of {}", names(&Role::ALL).join(", "))));
@@ -268,7 +236,13 @@ fn permissions(role: Option<&str>, as_json: bool, printer: &mut Printer) -> Resu
     Ok(())
 }
 
-fn login(url: &str, province: ProvinceId, name: &str, ca: &Path, printer: &mut Printer) -> Result<(), Failure> {
+pub(super) fn login(
+    url: &str,
+    province: ProvinceId,
+    name: &str,
+    ca: &Path,
+    printer: &mut Printer,
+) -> Result<(), Failure> {
     // Later commands may run in another directory.
     let ca = std::path::absolute(ca).map_err(|error| Failure::usage(format!("--ca {}: {error}", ca.display())))?;
     let operator = OperatorClient::new(url, staff_link::with_ca(url, province, None, &ca)?)?;
@@ -286,7 +260,7 @@ fn login(url: &str, province: ProvinceId, name: &str, ca: &Path, printer: &mut P
     Ok(())
 }
 
-fn user(options: &StaffArguments, action: &UserSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+pub(super) fn user(options: &StaffArguments, action: &UserSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     let grant = |arguments: &GrantArguments| UserRoles {
         roles: arguments.role.iter().map(|role| role.as_str().into()).collect(),
         sp_id: arguments.sp.clone().map(Into::into),
@@ -356,7 +330,7 @@ fn own_node(config: &Path) -> Result<OperatorClient, Failure> {
     Ok(OperatorClient { url, client: Client::new("recover", link), runtime })
 }
 
-fn token(options: &StaffArguments, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {
+pub(super) fn token(options: &StaffArguments, action: &TokenSubcommand, printer: &mut Printer) -> Result<(), Failure> {
     let operator = connect(options, printer)?;
     let valid = |name: &str, days: u16| format!("the token {name} is valid for {days} days");
     let (request, result) = match action {

@@ -21,8 +21,9 @@ use mpss_pages::assets::{CONSOLE_SCRIPT, CONSOLE_STYLE, ICONS, MANIFEST, STYLE, 
 use mpss_pages::headers::with_headers;
 use mpss_pages::knowledge_base::KnowledgeBase;
 use mpss_pages::page::Page;
-use mpss_pages::portal::{Portal, PortalParts, SignInForm, Site, SiteMap};
+use mpss_pages::portal::{Portal, PortalParts, SignInForm, Site};
 use mpss_pages::session::SessionKeys;
+use mpss_pages::site_map::SiteMap;
 use mpss_pages::{help, request, upload};
 use tower::ServiceExt;
 
@@ -111,7 +112,7 @@ fn router_of(
         Site::Subscribers => subscriber::sign_in::form,
         Site::Staff => operator::sign_in::form,
     };
-    let parts = PortalParts::new(context, api, session_keys, (site, sign_in), help, map, upload_routes);
+    let parts = PortalParts::new(context, api, session_keys, (site, sign_in), help, map.contents(), upload_routes);
     let routed = all.into_iter().fold(Router::new(), |router, page| router.route(page.path, page.router));
     let router = routed
         .fallback(not_found)

@@ -9,7 +9,7 @@ use mpss_core::context::Context;
 use mpss_core::home::Home;
 use mpss_core::serving::Serving;
 use mpss_pages::capability::Capability;
-use mpss_pages::portal::SiteMap;
+use mpss_pages::site_map::SiteMap;
 use mpss_pages::task::Tasks;
 use serde_json::Value;
 

@@ -8,6 +8,7 @@ use mpss_pages::capability::Capability;
 mod api;
 mod navigation;
 pub mod pages;
+mod pickers;
 mod tasks;
 
 /// The endpoints and pages of accounting.

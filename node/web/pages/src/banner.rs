@@ -9,9 +9,8 @@ use crate::labels::Tone;
 use crate::lang::Lang;
 use crate::layout::Notice;
 use crate::request::PageRequest;
-use crate::routes::{ALARMS, CLUSTER};
+use crate::routes::{ALARMS, CLUSTER, TASKS};
 use crate::subjects;
-use crate::task::TASKS;
 
 /// Maximum number of lines.
 const NOTICES_MAX: usize = 3;

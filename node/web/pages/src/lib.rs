@@ -35,6 +35,7 @@ pub mod reads;
 pub mod request;
 pub mod routes;
 pub mod session;
+pub mod site_map;
 mod start_page;
 pub mod subjects;
 pub mod task;

@@ -1,9 +1,9 @@
 //! State shared by all page handlers of one listener.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::StatusCode;
+use axum::http::{Extensions, StatusCode};
 use axum::response::Response;
 use mpss_api::ApiProblem;
 use mpss_api::InProcessClient;
@@ -21,13 +21,11 @@ use mpss_http::log_throttle::LogThrottle;
 use mpss_http::rate_limit::RateLimiter;
 use mpss_runtime::Env;
 
-use crate::capability::Capability;
 use crate::knowledge_base::KnowledgeBase;
 use crate::layout::FormError;
 use crate::navigation::Link;
 use crate::request::PageRequest;
 use crate::session::SessionKeys;
-use crate::task::Tasks;
 
 /// An order's status changes, so an earlier response only stands in for a slow province.
 const REMOTE_ORDERS: Retention = Retention { fresh: Duration::ZERO, stale: Duration::from_secs(60), keys_max: 10_000 };
@@ -62,7 +60,7 @@ pub struct PortalParts {
     /// The help articles.
     pub help: KnowledgeBase,
     /// The sidebar's links and the tasks.
-    pub map: &'static SiteMap,
+    pub(crate) contents: Contents,
     /// The path templates of the pages that accept a file.
     pub upload_routes: Vec<&'static str>,
     pub(crate) origin_warnings: LogThrottle,
@@ -71,19 +69,12 @@ pub struct PortalParts {
     portal_urls: RecentReads<ProvinceId, Option<String>>,
 }
 
-/// The contents of the console, which are the same for all nodes of a process.
-pub struct SiteMap {
-    /// The capabilities with their pages and links.
-    pub capabilities: &'static [Capability],
-    /// The tasks of the capabilities. Built on first use, so that a node starts without them.
-    pub tasks: LazyLock<Tasks>,
-}
-
-impl SiteMap {
-    /// Returns the links of all capabilities.
-    pub fn links(&self) -> impl Iterator<Item = &'static Link> + use<> {
-        self.capabilities.iter().flat_map(|capability| capability.navigation)
-    }
+/// What the capabilities add to a listener's pages.
+pub struct Contents {
+    /// The links of the sidebar.
+    pub(crate) links: Vec<&'static Link>,
+    /// The state of modules that are built on the pages, such as the tasks, by its type.
+    pub(crate) extensions: Extensions,
 }
 
 impl std::ops::Deref for Portal {
@@ -101,7 +92,7 @@ impl PortalParts {
         session_keys: SessionKeys,
         (site, sign_in): (Site, SignInForm),
         help: KnowledgeBase,
-        map: &'static SiteMap,
+        contents: Contents,
         upload_routes: Vec<&'static str>,
     ) -> Self {
         let settings = &context.settings;
@@ -123,7 +114,7 @@ impl PortalParts {
             site,
             sign_in,
             help,
-            map,
+            contents,
             upload_routes,
             origin_warnings: LogThrottle::default(),
         }

@@ -13,6 +13,8 @@ pub const ORDERS: &str = "/operator/orders";
 pub const HOME: &str = "/overview";
 /// The nodes of the province.
 pub const CLUSTER: &str = "/cluster";
+/// The path below which each task has its page.
+pub const TASKS: &str = "/tasks";
 /// The links to other provinces.
 pub const NATION: &str = "/nation";
 /// The alarms.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use futures::channel::oneshot;
 use futures::{FutureExt, StreamExt, stream};
 use mpss_api::ApiProblem;
@@ -14,7 +14,6 @@ use multer::Multipart;
 
 use crate::form::{Fields, STAFF_FIELDS_MAX};
 use crate::request::PageRequest;
-use crate::task::File;
 
 /// Name of the file field. In a form with several, each name continues with a dot.
 pub(crate) const FILE: &str = "file";
@@ -49,6 +48,16 @@ impl Upload {
     pub fn into_body(self) -> Body {
         Body::from_stream(self.part)
     }
+}
+
+/// The file of an [attachment](crate::task::input::attachment).
+pub struct File {
+    /// The name of the input.
+    pub input: String,
+    /// The name that the browser gave.
+    pub name: String,
+    /// The content.
+    pub content: Bytes,
 }
 
 impl PageRequest {

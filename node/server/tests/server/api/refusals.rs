@@ -248,7 +248,7 @@ async fn paths_methods_and_parameters_are_checked() {
     }
     for (method, path, allow) in [
         ("DELETE", "/v1/orders", "POST"),
-        ("GET", "/v1/orders", "POST"),
+        ("POST", "/v1/order-export", "GET"),
         ("PUT", ACCOUNT, "GET"),
         ("BREW", "/healthz", "GET"),
         ("POST", "/v1/number-plan/18900000001", "GET"),

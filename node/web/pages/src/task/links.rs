@@ -1,17 +1,25 @@
 //! Links and buttons that lead to tasks.
 
-use super::{TASKS, Task};
+use std::sync::LazyLock;
+
+use super::{Task, Tasks};
 use crate::builder::{Form, PageBuilder};
 use crate::request::{PageRequest, WORK_ORDER};
+use crate::routes::TASKS;
 
 /// The field with the path of the page that the user came from.
 pub(super) const BACK: &str = "back";
 
 impl PageRequest {
+    /// Returns the tasks of all capabilities.
+    pub(super) fn tasks(&self) -> &'static Tasks {
+        self.portal.contents.extensions.get::<&'static LazyLock<Tasks>>().copied().expect("the site map has added them")
+    }
+
     /// Returns the task with this id, if the user may do it.
     pub fn task(&self, id: &str) -> Option<&'static Task> {
         let user = self.principal.as_deref()?;
-        self.portal.map.tasks.get(id).filter(|task| task.is_open_to(user))
+        self.tasks().get(id).filter(|task| task.is_open_to(user))
     }
 
     /// Returns the button label and the URL of a task's form with `values`, if the user may do it. The form links
