@@ -139,7 +139,7 @@ def test_story_leads_from_a_roaming_purchase_to_a_failover(visit):
     browser.open(visit.url)
     browser.follow("Buy as")
     browser.submit("form[action$='/buy']", payment_password=password)
-    take_next_step("Open her wallet")
+    take_next_step("See the debit")
     expect("the debit in Beijing", before - int(re.sub(r"\D", "", browser.one(".wallet .sum").text)), 6_800)
     take_next_step("Reverse as an agent")
     browser.open(browser.attribute("main a[href*='/reverse_order']", "href"))

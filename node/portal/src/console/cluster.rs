@@ -191,7 +191,17 @@ fn add_replacement(page: &mut PageBuilder<'_>, group: &Group, old: u64) {
 /// Returns what a replica reports about itself.
 fn details(lang: Lang, report: &StorageResponse) -> Vec<(&'static str, Cell)> {
     let (health, disk) = (&report.health, &report.health.disk);
-    let ago = |ms| lang.t(format!("{}前", lang.duration(ms)), format!("{} ago", lang.duration(ms)));
+    let ago = |ms: u64| {
+        let age = lang.duration(ms - ms % 1_000);
+        if ms < 1_000 {
+            lang.t("刚刚", "Just now").to_owned()
+        } else {
+            lang.t(format!("{age}前"), format!("{age} ago"))
+        }
+    };
+    let memory = health.memory.as_ref().map(|memory| {
+        Cell::text(byte_size(memory.resident_bytes)).share(memory.resident_bytes.into(), memory.limit_bytes.into())
+    });
     let until_full = disk.hours_until_full.map(|hours| lang.duration(hours.saturating_mul(3_600_000)));
     let until_full = until_full.map(|time| lang.t(format!("预计 {time}后写满"), format!("full in about {time}")));
     let free =
@@ -211,6 +221,7 @@ fn details(lang: Lang, report: &StorageResponse) -> Vec<(&'static str, Cell)> {
     let sign = if health.clock_ahead_ms < 0 { "-" } else { "" };
     let expiry = health.certificates.iter().map(|certificate| certificate.days_left).min();
     vec![
+        (lang.t("内存占用", "Memory"), memory.unwrap_or_default()),
         (lang.t("磁盘可用", "Disk free"), free.share(disk.free_bytes.into(), disk.total_bytes.unwrap_or(0).into())),
         (
             lang.t("落盘耗时 P99", "Sync time, p99"),

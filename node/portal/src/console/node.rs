@@ -129,8 +129,8 @@ fn add_charts(page: &mut PageBuilder<'_>, resources: &ResourcesResponse, span: R
         page.chart(Chart::new(lang, unit, (lang.t("时间", "Time"), &labels), &[bars], line.as_ref()));
     }
     page.hint(lang.t(
-        "上限已计入容器或系统服务的资源限制。磁盘指数据目录所在的文件系统。空白表示节点当时未运行。",
-        "The limits include those of a container or a service. The disk is the file system of the data directory. In a gap, the node was not running.",
+        "上限已计入容器或系统服务的资源限制；内存上限还会随主机上其他进程的用量而变化。磁盘指数据目录所在的文件系统。空白表示节点当时未运行。",
+        "The limits include those of a container or a service, and that of memory varies with what other processes use. The disk is the file system of the data directory. In a gap, the node was not running.",
     ));
 }
 

@@ -73,19 +73,27 @@ fn is_uploader(request: &PageRequest, row: &ProductRow) -> bool {
     row.uploaded_by.split('、').any(|name| request.staff_name() == Some(name))
 }
 
-/// Returns the forms with which the user can change the status of a product. They return to `back`.
-pub(crate) fn forms(request: &PageRequest, row: &ProductRow, back: &str) -> Vec<Form> {
+/// Returns the forms with which the user can change the status of a product, whose title has the `prohibited` words.
+/// They return to `back`.
+pub(crate) fn forms(request: &PageRequest, row: &ProductRow, prohibited: &[String], back: &str) -> Vec<Form> {
     let lang = request.lang;
     let action = |task| request.row_action(task, back, &[("id", &row.product_id)]);
     let forms = match row.status {
         ProductStatus::InReview if !is_uploader(request, row) => {
+            let words = prohibited.join(lang.t("、", ", "));
+            let proposed =
+                lang.t(format!("商品名称含违禁词：{words}"), format!("The title has prohibited words: {words}"));
             let reason = Field::text("reason", lang.t("驳回原因", "Reason")).required();
+            let reason = if prohibited.is_empty() { reason } else { reason.value(proposed) };
             let hint = lang.t("商户能看到驳回原因。", "The merchant sees the reason.");
-            vec![
-                action("approve_product")
-                    .map(|form| form.hidden("version", [row.version]).button(lang.t("通过", "Approve"))),
-                action("reject_product").map(|form| form.field(reason).confirm(lang.t("驳回", "Reject"), hint)),
-            ]
+            let approval = action("approve_product").map(|form| form.hidden("version", [row.version]));
+            let rejection =
+                action("reject_product").map(|form| form.field(reason).confirm(lang.t("驳回", "Reject"), hint));
+            if prohibited.is_empty() {
+                vec![approval.map(|form| form.button(lang.t("通过", "Approve"))), rejection]
+            } else {
+                vec![rejection, approval.map(|form| form.quiet(lang.t("仍然通过", "Approve anyway")))]
+            }
         }
         ProductStatus::Approved => vec![action("publish_product").map(|form| form.button(lang.t("上架", "Publish")))],
         ProductStatus::Published => {
@@ -147,7 +155,16 @@ pub(crate) fn start<'a>(console: &Console<'a>, product: &Product) -> PageBuilder
             ),
         );
     }
-    let mut all = forms(request, &row, &here);
+    let mut prohibited = Vec::new();
+    if request.own_sp().is_none() {
+        prohibited = WordList::of(&console.state).matches(&row.title);
+        if let ([.., old, new], ProductStatus::InReview) = (&product.versions[..], row.status) {
+            let headings = lang.t(["修改前", "修改后"], ["Before", "After"]);
+            let changes = request.task_changes("change_product", [&to_json(old), &to_json(new)], headings);
+            page.section(lang.t("待审核的修改", "Changes to review"), changes);
+        }
+    }
+    let mut all = forms(request, &row, &prohibited, &here);
     if is_listed && row.status != ProductStatus::Published {
         let consequence =
             lang.t("删除后不能恢复。已有订单不受影响。", "This cannot be undone. Existing orders are not affected.");

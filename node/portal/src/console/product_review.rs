@@ -64,8 +64,14 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             row.price_cell(request.lang),
             Cell::exact_duration(request.lang, row.delivery_deadline_ms.into()),
             Cell::time(row.uploaded_at).caption(&row.uploaded_by),
-            row.status_cell(request.lang),
-            page.actions(&product::forms(request, &row, &back)),
+            match (row.status, row.version) {
+                (ProductStatus::InReview, 1) => row.status_cell(request.lang).caption(request.t("新商品", "New")),
+                (ProductStatus::InReview, _) => {
+                    row.status_cell(request.lang).caption(request.t("修改后送审", "Changed"))
+                }
+                _ => row.status_cell(request.lang),
+            },
+            page.actions(&product::forms(request, &row, &words.matches(&row.title), &back)),
         ]
     });
     page.table_or(table, request.t("没有符合条件的商品。", "No matching products."));

@@ -1,5 +1,6 @@
 //! The console's search field: an id of any kind, a phone number, a name, or a merchant's own request id.
 
+use axum::http::StatusCode;
 use mpss_api::ApiProblem;
 use mpss_client::endpoints;
 use mpss_core::request_error::RequestError;
@@ -12,11 +13,15 @@ use mpss_domain::fulfilment::tickets::{Ticket, TicketId};
 use mpss_domain::rails::call::Subject;
 use mpss_domain::rails::funding::BindingStatus;
 use mpss_domain::staff::Permission;
-use mpss_domain::{AnyId, BindingId, CallId, Msisdn, OrderId, Outcome, PayerId, PaymentId, Refusal, SpId, State};
+use mpss_domain::{
+    AnyId, BindingId, CallId, Msisdn, OrderId, Outcome, PayerId, PaymentId, Refusal, SpId, State, without_grouping,
+};
+use mpss_http::ErrorCode;
 use mpss_http::validation::request_id::RequestKey;
-use mpss_pages::builder::{Cell, PageBuilder, ROWS, Table};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, ROWS, Table};
 use mpss_pages::labelled::Labelled;
 use mpss_pages::labels::{province_name, result_name};
+use mpss_pages::layout::FormError;
 use mpss_pages::products;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{
@@ -88,6 +93,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
     let id = plain_id(input);
     let kind = IDS.into_iter().find(|(letter, ..)| id.starts_with(*letter) && id.parse::<AnyId>().is_ok());
+    let mistyped_number = mistyped_number(&request, input);
     let mut explain = |zh: &str, en: &str| {
         page.status(request.t(format!("已按{zh}查找“{input}”。"), format!("“{input}” was read as {en}.")));
     };
@@ -113,6 +119,10 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             (_, View::Payment, Ok(payment)) if request.can(Permission::OrderRead) => {
                 add_payment(&mut page, payment).await
             }
+            (_, View::Page(ORDERS, _), _) => {
+                add_listed_order(&mut page, &id);
+                Ok(())
+            }
             (_, View::Transaction(kind), _) => Box::pin(transactions::add(&mut page, kind, &id)).await,
             (_, View::Call, _) if request.can(Permission::OrderRead) => add_call(&mut page, &id).await,
             (_, View::Binding, _) if request.can(Permission::SubscriberRead) => add_binding(&mut page, &id).await,
@@ -137,6 +147,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     } else if let Some(msisdn) = Msisdn::parse_lenient(input) {
         explain("手机号码", "a phone number");
         add_number(&mut page, &msisdn.to_string()).await
+    } else if mistyped_number.is_some() {
+        Ok(())
     } else {
         if id.parse::<CreditCode>().is_ok() {
             explain("统一社会信用代码", "a unified social credit code");
@@ -151,12 +163,41 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     if let (Some(msisdn), Ok(false)) = (subscriber, &requests) {
         return Ok(request.redirect(&format!("{SUBSCRIBERS}/{msisdn}")));
     }
+    if let (Some(error), Ok(false)) = (mistyped_number, &requests) {
+        let field = Field::input("for", request.t("手机号码", "Phone number"), "type=search maxlength=64 autofocus");
+        page.form(Form::get(SEARCH).vertical().field(field.value(input)).button(request.t("查询", "Look up")));
+        return Ok(page.render_with(StatusCode::BAD_REQUEST, Some(error)));
+    }
     let problem = match requests {
         Ok(true) => None,
         Ok(false) => found.err(),
         Err(problem) => Some(problem),
     };
     Ok(page.render(problem.as_ref()))
+}
+
+/// Tells a user who cannot open orders who can, and links the order's rows in the list if the user may see that.
+fn add_listed_order(page: &mut PageBuilder<'_>, id: &str) {
+    let request = page.request;
+    page.paragraph(&crate::orders::who_opens_orders(request.lang));
+    if let Some(order) = id.parse::<OrderId>().ok().filter(|_| request.can(Permission::OrderList)) {
+        let day = order.issued_at().business_day();
+        let link =
+            Cell::text(request.t("在订单列表中查看金额和状态", "See its amount and status in the list of orders"));
+        page.links(vec![link.link(format!("{ORDERS}?q={id}&from={day}&to={day}"))]);
+    }
+}
+
+/// Returns an error if `input` looks like a mobile number with up to two digits too few or too many.
+fn mistyped_number(request: &PageRequest, input: &str) -> Option<FormError> {
+    let digits = without_grouping(input);
+    let count = digits.len();
+    let is_near = matches!(count, 9 | 10 | 12 | 13) && digits.starts_with('1') && digits.parse::<u64>().is_ok();
+    let text = request.t(
+        format!("手机号码应为 11 位，现为 {count} 位，请核对。"),
+        format!("A mobile number has 11 digits, and this has {count}."),
+    );
+    is_near.then(|| FormError::new("for", &text, ErrorCode::InvalidMsisdn.code()))
 }
 
 /// Fails if `id` is that of a merchant or product that this province does not have, or of a missing order of its own.

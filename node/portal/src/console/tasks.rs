@@ -82,12 +82,19 @@ fn employee_roles() -> Input {
 fn check_roles(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
     let chosen: Vec<_> =
         body["roles"].as_array().into_iter().flatten().filter_map(|name| role_named(name.as_str()?)).collect();
-    let mut pairs = chosen.iter().flat_map(|one| chosen.iter().map(move |other| [*one, *other]));
-    let Some(pair) = pairs.find(|[one, other]| one.conflicts_with(*other)) else { return Ok(()) };
-    let [one, other] = pair.map(|role| role_name(scope.lang, role));
-    let text = scope.lang.t(
-        format!("按职责分离要求，“{one}”与“{other}”不能由同一人担任，请去掉其中一个。"),
-        format!("Duties are separated, so one user cannot be both “{one}” and “{other}”. Remove one."),
+    let lang = scope.lang;
+    let conflicts = |one: Role| {
+        let others = chosen.iter().filter(|other| one.conflicts_with(**other));
+        others.map(|other| format!("“{}”", role_name(lang, *other))).collect::<Vec<_>>()
+    };
+    // Of equal ones, `max_by_key` returns the last.
+    let worst = chosen.iter().rev().map(|role| (*role, conflicts(*role))).max_by_key(|(_, others)| others.len());
+    let Some((one, others)) = worst.filter(|(_, others)| !others.is_empty()) else { return Ok(()) };
+    let one = role_name(lang, one);
+    let others = others.join(lang.t("、", " or "));
+    let text = lang.t(
+        format!("按职责分离要求，“{one}”与{others}不能由同一人担任，请重新勾选。"),
+        format!("Duties are separated, so a user who is “{one}” cannot also be {others}."),
     );
     Err(FormError::new("roles", &text, mpss_domain::Refusal::RolesConflict.code()))
 }
@@ -175,13 +182,15 @@ fn grant_in_force(state: &State, link: &Fields) -> Option<Value> {
 fn add_invitation(page: &mut PageBuilder<'_>, response: &Value) {
     let request = page.request;
     let Some(path) = response["secret"].as_str() else { return };
-    page.warning(request.t(
+    page.note(request.t(
         "邀请链接仅显示这一次，请现在复制并发给本人。复核通过后一天内有效，激活码由复核人另行告知本人。",
         "This invitation is shown only once: copy it now, and send it to the user. It is valid for a day after the approval. The checker gives the user the activation code.",
     ));
     let origin = request.own_origin();
     page.codes(vec![format!("{}{path}", origin.unwrap_or_default())]);
-    if origin.is_none() {
+    if origin.is_some() {
+        page.hint(request.t("单击链接即可全选，再复制。", "Click the link to select it, and then copy it."));
+    } else {
         page.hint(request.t("请在链接前加上本控制台的网址。", "Put the address of this console before the link."));
     }
 }

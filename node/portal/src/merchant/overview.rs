@@ -3,11 +3,12 @@
 use mpss_accounting::pages::balance;
 use mpss_compliance::pages::merchants;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::products::ProductStatus;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, PageBuilder};
 use mpss_pages::console::Console;
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{SP_DISPUTES, SP_HOME, SP_STANDING, SP_WEBHOOKS};
+use mpss_pages::routes::{SP_DISPUTES, SP_HOME, SP_PRODUCTS, SP_STANDING, SP_WEBHOOKS};
 use mpss_pages::webhook_log;
 
 use crate::admission::checklist::Checklists;
@@ -32,6 +33,15 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             "A dispute needs your answer. If you miss its deadline, its amount may be deducted from your settlement.",
         ));
         page.links(vec![Cell::text(console.t("查看争议", "Show the disputes")).link(SP_DISPUTES)]);
+    }
+    let approved = console.state.products().filter(|product| product.terms().sp == sp);
+    let approved = approved.filter(|product| matches!(product.status, ProductStatus::Approved)).count();
+    if approved > 0 {
+        page.note(&console.t(
+            format!("有 {approved} 件商品已通过审核，上架后才能销售。"),
+            format!("Approved products that are not on sale until you publish them: {approved}."),
+        ));
+        page.links(vec![Cell::text(console.t("去上架", "Publish them")).link(SP_PRODUCTS)]);
     }
     Checklists::add_if_open(&mut page, &console.state, sp);
     page.everyday_tasks();

@@ -34,7 +34,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
             Cell::text(row.scope.label(request.lang)),
             row.price_cell(request.lang),
             row.status_cell(request.lang),
-            page.actions(&product::forms(&request, &row, SP_PRODUCTS)),
+            page.actions(&product::forms(&request, &row, &[], SP_PRODUCTS)),
         ]
     });
     let placeholder = if request.query.get("q").trim().is_empty() {

@@ -13,6 +13,9 @@ use mpss_pages::layout::{FormError, ResultBanner, china_time};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::SP_TICKETS;
 
+/// The audit action that names the user of a check-in, which ends the buyer's right to a refund.
+const CHECK_IN: &str = "ticket.check_in";
+
 /// One of the merchant's own tickets.
 struct Found {
     id: TicketId,
@@ -45,6 +48,7 @@ async fn find(request: &PageRequest, sp: SpId) -> Result<Option<Found>, ErrorPag
 async fn redeem(request: &PageRequest, user: &str, id: TicketId) -> Result<(), ApiProblem> {
     let key = request.idempotency_key(&format!("{user} {id}"))?;
     let call = endpoints::check_ticket(request.form.get("code")).with_key(key);
+    request.audit_action(CHECK_IN, vec![id.order.to_string(), format!("#{}", id.position)]).await?;
     // The code is the credential, as at a gate. `find` has checked that the ticket is the merchant's own.
     let gate = request.portal.api.as_caller(Caller::ANONYMOUS, request.address.parse().ok());
     gate.call(call).await.map(drop)
@@ -62,6 +66,8 @@ pub(super) async fn check(request: PageRequest) -> PageResult {
         );
         let banner = ResultBanner::failure(lang.t("查无此票", "No such ticket"), Some(advice.to_owned()));
         page.outcome(banner, None, Refusal::TicketNotFound.code());
+        // The field stays empty, because a scanner would append the next code to it.
+        page.facts(vec![(lang.t("输入的票码", "Code entered"), Cell::text(code))]);
         return Ok(render(page, sp, "", None));
     };
     let is_for_this_gate = request.form.non_empty("product").is_none_or(|id| id == found.product.to_string());

@@ -85,7 +85,7 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
     let form = (binding.status == BindingRequestStatus::Bound).then_some(CodeForm::Binding);
     let (next, next_name) = ("/accounts", request.t("返回", "Back"));
     let page = ResultPage { p, result, status: binding.status.to_string(), amount: None, facts, next, next_name, form };
-    Ok(page.respond(&request, StatusCode::OK))
+    Ok(page.or_retry("/bind").respond(&request, StatusCode::OK))
 }
 
 pub(super) async fn confirm(request: PageRequest) -> PageResult {

@@ -30,6 +30,12 @@ pub(super) enum CodeForm {
 }
 
 impl ResultPage {
+    /// Leads back to the form at `path` if the operation has failed.
+    pub(super) fn or_retry(self, path: &'static str) -> Self {
+        let next_name = self.p.t("重新输入", "Try again");
+        if self.result.tone == "bad" { Self { next: path, next_name, ..self } } else { self }
+    }
+
     /// Renders the page, which reloads itself while the operation is in progress.
     pub(super) fn respond(mut self, request: &PageRequest, status: StatusCode) -> Response {
         self.p.refresh = self.result.icon == "wait" && self.p.error.is_none();

@@ -100,5 +100,5 @@ pub(super) async fn result(request: PageRequest) -> PageResult {
         next_name: request.t("返回", "Back"),
         form: None,
     };
-    Ok(page.respond(&request, StatusCode::OK))
+    Ok(page.or_retry("/top-up").respond(&request, StatusCode::OK))
 }

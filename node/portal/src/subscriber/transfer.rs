@@ -147,7 +147,7 @@ async fn render_result(request: &PageRequest, problem: Option<&ApiProblem>) -> P
         next_name: request.t("返回", "Back"),
         form: (transfer.status == TransferStatus::AwaitingConfirmation).then_some(CodeForm::Transfer),
     };
-    Ok(page.respond(request, status))
+    Ok(page.or_retry("/transfer").respond(request, status))
 }
 
 impl TransferPage {

@@ -147,9 +147,21 @@ pub fn certificate_name(lang: Lang, name: &str) -> &str {
     find(WORDS, lang, &format!("certificate:{name}")).unwrap_or(name)
 }
 
+/// The usual names of banks in the settings.
+const BANKS: &[(&str, &str, &str)] = &[
+    ("icbc", "工商银行", "ICBC"),
+    ("abc", "农业银行", "ABC"),
+    ("boc", "中国银行", "BOC"),
+    ("ccb", "建设银行", "CCB"),
+    ("cmb", "招商银行", "CMB"),
+];
+
 /// Returns the name of an external system, such as `bank:icbc`.
 pub fn system_name(lang: Lang, name: &str) -> String {
     let (kind, rest) = name.split_once([':', '_']).unwrap_or((name, ""));
+    if let Some(bank) = find(BANKS, lang, rest).filter(|_| kind == "bank") {
+        return bank.to_owned();
+    }
     let word = find(WORDS, lang, kind).map(|word| format!("{word} {rest}").trim_end().to_owned());
     word.unwrap_or_else(|| name.to_uppercase())
 }

@@ -2,8 +2,10 @@
 
 use mpss_api::InProcessClient;
 use mpss_domain::staff::Permission;
+use mpss_http::validation::text;
 
 use crate::builder::{Field, Form, PageBuilder};
+use crate::layout::FormError;
 use crate::request::PageRequest;
 
 /// The form field with the user's reason. It is posted, so that no link or reload unmasks a page.
@@ -13,10 +15,16 @@ impl PageRequest {
     /// Returns the client for the reads of a page that has [`PageBuilder::unmask_form`]. Its responses are not masked if
     /// the user has just submitted that form.
     pub fn api_for_display(&self) -> InProcessClient {
-        match self.form.non_empty(REASON) {
-            Some(reason) => self.api_with_reason(reason.to_owned()).unmasked(),
-            None => self.api(),
+        match self.unmasking_reason() {
+            Some(Ok(reason)) => self.api_with_reason(reason).unmasked(),
+            _ => self.api(),
         }
+    }
+
+    /// Returns the submitted reason, if there is one, or the error to show beside it.
+    pub(crate) fn unmasking_reason(&self) -> Option<Result<String, FormError>> {
+        let reason = text::unmasking_reason(REASON, self.form.non_empty(REASON)?);
+        Some(reason.map_err(|problem| FormError::of(&problem.into(), self.lang)))
     }
 }
 
@@ -24,7 +32,7 @@ impl PageBuilder<'_> {
     /// Adds the form that shows this page with full numbers, if the user may. The page's handler must accept POST.
     pub fn unmask_form(&mut self) {
         let request = self.request;
-        if request.form.non_empty(REASON).is_some() {
+        if matches!(request.unmasking_reason(), Some(Ok(_))) {
             self.note(request.t(
                 "本页已显示完整号码，本次查看及事由已记入审计日志。",
                 "This page shows full numbers. The audit log has this view and your reason.",

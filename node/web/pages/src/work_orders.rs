@@ -128,7 +128,12 @@ pub fn history(lang: Lang, row: &WorkOrderResponse, path: &str) -> History {
                 format!("{path}/file?entry={}", entry.number),
             )
         });
-        let event = entry.kind.label(lang);
+        let event = match (row.kind, entry.kind) {
+            (values::WorkOrderKind::RiskCase, values::WorkOrderEntryKind::Opened) => {
+                lang.t("生成了风险事件", "opened the case")
+            }
+            (_, kind) => kind.label(lang),
+        };
         let time = china_time(entry.at, 16);
         HistoryItem { author, event, time, readers, paragraphs, file }
     };

@@ -78,10 +78,23 @@ fn measure(request: &PageRequest, approval: &ApprovalResponse) -> Description {
     };
     Description {
         subject: Cell::text(parties.map(named).collect::<Vec<_>>().join(" · ")),
-        facts: vec![(lang.t("风险事件", "Risk case"), seen.unwrap_or_default())],
+        facts: vec![
+            (lang.t("风险事件", "Risk case"), seen.unwrap_or_default()),
+            (lang.t("该对象已有的黑名单条目", "Existing blocklist entries"), existing_entries(request, approval)),
+        ],
         tables: vec![(lang.t("申请内容", "Request"), fields(lang, &approval.changes))],
         ..Description::default()
     }
+}
+
+/// Returns the active entries about the party that a pending request would add to the blocklist.
+fn existing_entries(request: &PageRequest, approval: &ApprovalResponse) -> Cell {
+    let entries = super::blocklist::describe_active(request, |state| {
+        let row = state.approval_request(approval.approval_id.value())?;
+        let Command::AddBlocklistEntry(entry) = row.command()? else { return None };
+        matches!(row.status, mpss_domain::staff::ApprovalStatus::Pending).then_some(entry.target)
+    });
+    Cell::text(entries.join(request.t("；", "; "))).highlighted(!entries.is_empty())
 }
 
 /// Describes a change of a merchant's risk grade, with a link to its supervision.
@@ -111,7 +124,7 @@ fn fields(lang: Lang, changes: &[ApprovalChange]) -> Table {
         };
         [Cell::text(name(&FIELDS, lang, &change.field)), value(&change.before), value(&change.after)]
     });
-    Table::new(lang.t(["项目", "变更前", "变更后"], ["Item", "Current", "Proposed"])).side_by_side().with_rows(rows)
+    Table::of_changes(lang, rows)
 }
 
 fn agreement(request: &PageRequest, approval: &ApprovalResponse) -> Option<Description> {

@@ -2,6 +2,8 @@
 
 use mpss_api::ApiProblem;
 use mpss_client::compliance::blocklist::{self, BlocklistDecisionResponse, BlocklistEntryResponse};
+use mpss_domain::State;
+use mpss_domain::compliance::blocklist::BlocklistTarget;
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
 use mpss_pages::labelled::{Labelled, Selectable};
@@ -175,4 +177,26 @@ async fn render_entry(request: &PageRequest, problem: Option<&ApiProblem>) -> Pa
         }
     });
     Ok(page.render(problem))
+}
+
+/// Describes each active entry about `target` that the user may see.
+pub(crate) fn describe_active(
+    request: &PageRequest,
+    target: impl FnOnce(&State) -> Option<BlocklistTarget>,
+) -> Vec<String> {
+    let described = request.read_local(Permission::BlocklistRead, |state| {
+        let user = request.principal.as_deref()?;
+        let active = state.blocklist_of(target(state)?).into_iter().filter(|entry| {
+            BlocklistStatus::from(entry.status(state.now())) == BlocklistStatus::Active
+                && state.may_see_blocklist_entry(user, entry)
+        });
+        let texts = active.map(|entry| {
+            let number = entry.number;
+            let mode = mpss_values::BlocklistMode::from(entry.mode).label(request.lang);
+            let until = china_time(entry.until, 10);
+            request.t(format!("条目 {number}：{mode}，至 {until}"), format!("Entry {number}: {mode}, until {until}"))
+        });
+        Some(texts.collect::<Vec<_>>()).filter(|texts| !texts.is_empty())
+    });
+    described.unwrap_or_default()
 }

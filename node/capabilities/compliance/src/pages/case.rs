@@ -27,10 +27,13 @@ type Action = (&'static str, [&'static str; 2], [&'static str; 2]);
 const MEASURES: [Action; 6] = [
     (
         "freeze",
-        ["冻结账户", "立即冻结该客户的全部账户，含今后开立的账户。不通知客户；解冻须经复核。"],
+        [
+            "冻结账户",
+            "立即冻结该客户的全部账户，含今后开立的账户，并在黑名单中生成为期十年的条目。不通知客户；解冻须经复核。",
+        ],
         [
             "Freeze accounts",
-            "Freezes all accounts of the customer at once, including later ones. The customer is not told. Unfreezing needs a checker.",
+            "Freezes all accounts of the customer at once, including later ones, with a blocklist entry for ten years. The customer is not told. Unfreezing needs a checker.",
         ],
     ),
     (
@@ -204,10 +207,14 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         page.facts(facts(request, &case));
     });
     forms::add_pending(&mut page, &approvals);
+    page.section(lang.t("交易证据", "Evidence"), evidence(request, &case.evidence));
+    page.unmask_form();
 
     let is_pending = |permission| approvals.iter().any(|approval| forms::needs(approval, permission));
     let mut actions: Vec<&str> = case.actions.iter().map(String::as_str).collect();
     actions.retain(|action| *action != "report" || !is_pending(Permission::RiskCaseReport));
+    let is_confirmed = matches!(case.status, RiskCaseStatus::Confirmed | RiskCaseStatus::Reported);
+    actions.retain(|action| *action != "ignore" || !is_confirmed);
     let may_block = request.can(Permission::BlocklistSet) && !is_pending(Permission::BlocklistSet);
     if let Some(entry) = blocking_entry(request) {
         let text = lang.t(
@@ -228,8 +235,6 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         page.links(vec![Cell::text(text).link(REGULATOR_REPORTS)]);
     }
 
-    page.section(lang.t("交易证据", "Evidence"), evidence(request, &case.evidence));
-    page.unmask_form();
     if !case.other_case_ids.is_empty() {
         page.heading(lang.t("该对象的其他风险事件", "Other cases about the subject"));
         page.links(case.other_case_ids.iter().map(|id| Cell::text(id).link(format!("{RISK_CASES}/{id}"))).collect());
@@ -310,9 +315,26 @@ fn add_actions(page: &mut PageBuilder<'_>, heading: &str, all: &[Action], possib
     }
 }
 
+/// Returns the positions of the evidence whose other number has an active blocklist entry, if there is any.
+fn listed_counterparties(request: &PageRequest) -> Option<Vec<usize>> {
+    let user = request.principal.as_deref()?;
+    let id = request.id().parse().ok()?;
+    request.read_local(Permission::BlocklistRead, |state: &State| {
+        let is_listed = |msisdn| {
+            state.blocklist_of(BlocklistTarget::Number(msisdn)).into_iter().any(|entry| {
+                entry.status(state.now()) == BlocklistStatus::Active && state.may_see_blocklist_entry(user, entry)
+            })
+        };
+        let evidence = state.visible_risk_case(user, id)?.evidence.iter().enumerate();
+        let listed = evidence.filter(|(_, row)| row.other.is_some_and(is_listed)).map(|(index, _)| index);
+        Some(listed.collect::<Vec<_>>()).filter(|listed| !listed.is_empty())
+    })
+}
+
 fn evidence(request: &PageRequest, transactions: &[RiskEvidence]) -> Table {
     let lang = request.lang;
-    let rows = transactions.iter().map(|row| {
+    let listed = listed_counterparties(request).unwrap_or_default();
+    let rows = transactions.iter().enumerate().map(|(index, row)| {
         let link = row.reference.as_ref().map(|id| match id.parse::<OrderId>() {
             Ok(_) => format!("{ORDERS}/{id}"),
             Err(_) => format!("{SEARCH}?for={id}"),
@@ -322,11 +344,12 @@ fn evidence(request: &PageRequest, transactions: &[RiskEvidence]) -> Table {
             cases::merchant(id, request.read_local(Permission::SpRead, name).as_deref())
         });
         let kind = Cell::text(row.kind.label(lang)).link_if(link);
+        let mark = if listed.contains(&index) { lang.t("已在黑名单中", "On the blocklist") } else { "" };
         [
             kind.caption(row.reference.as_deref().unwrap_or_default()),
             Cell::time(row.at),
             Cell::maybe(row.msisdn.as_ref()),
-            seller.unwrap_or_else(|| Cell::maybe(row.other_msisdn.as_ref())),
+            seller.unwrap_or_else(|| Cell::maybe(row.other_msisdn.as_ref()).caption(mark)),
             Cell::yuan(row.amount),
         ]
     });

@@ -6,7 +6,7 @@ use mpss_pages::page::Page;
 mod agreements;
 mod approval;
 mod backtests;
-mod blocklist;
+pub(crate) mod blocklist;
 mod case;
 mod cases;
 mod forms;

@@ -1,14 +1,22 @@
 //! A compliance officer's tasks that name a party: a new blocklist entry, and the search for a person.
 
 use mpss_client::compliance::persons::PersonSearchResponse;
+use mpss_domain::Msisdn;
+use mpss_domain::compliance::blocklist::BlocklistTarget;
+use mpss_http::ErrorCode;
 use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::layout::FormError;
 use mpss_pages::routes::BLOCKLIST;
 use mpss_pages::task::input::{choice, merchant, number, phone, secret, text};
-use mpss_pages::task::{Options, Task};
+use mpss_pages::task::{Options, Scope, Task};
 use mpss_values::BlocklistMode;
 use serde_json::{Value, json};
 
+use crate::pages::blocklist::describe_active;
 use crate::pages::identity::PERSONS;
+
+/// The input with which the user confirms a second entry about a party.
+const DUPLICATE: &str = "duplicate";
 
 pub(super) fn tasks() -> Vec<Task> {
     vec![add_entry(), search_person()]
@@ -38,6 +46,7 @@ fn add_entry() -> Task {
         .when(["customer"], [text("customer_code", "客户编码", "Customer code").hint(all_zh, all_en)])
         .when(["card"], [card])
         .when(["sp"], [seller]);
+    let anyway = Options::fixed([("add", "仍要另加一条", "Add another entry")]);
     Task::new("add_blocklist_entry", "加入黑名单", "Add to blocklist")
         .intro(
             "复核通过后生效，不通知当事人。退款和冲正不受影响。“仅预警”不拦截交易，只生成风险事件。",
@@ -48,7 +57,36 @@ fn add_entry() -> Task {
             choice("mode", "限制方式", "Mode", Options::of::<BlocklistMode>()).initial(json!("both")),
             number("days", "有效期", "Valid for").unit("天", "days").range(1..=3_650).initial(json!(180)),
             text("reason", "原因", "Reason").hint("客服可见，请勿写入姓名。", "Customer service reads it, so name no person."),
+            choice(DUPLICATE, "该对象已在黑名单中", "The party is listed already", anyway)
+                .local()
+                .blank("请选择", "Select")
+                .shown_if(|scope| !active_entries(scope).is_empty()),
         ])
+        .finish(|body, scope| {
+            let entries = if body[DUPLICATE].is_null() { active_entries(scope) } else { Vec::new() };
+            if entries.is_empty() {
+                return Ok(());
+            }
+            let listed = entries.join(scope.lang.t("；", "; "));
+            let text = scope.lang.t(
+                format!("{listed}。新条目不会取代或缩短已有条目；确需另加的，请在此确认。"),
+                format!("{listed}. A new entry neither replaces nor shortens these. Confirm here to add it anyway."),
+            );
+            Err(FormError::new(DUPLICATE, &text, ErrorCode::DuplicateField.code()))
+        })
+}
+
+/// Describes the active entries about the party that the submitted form names. An ID number is not looked up, because
+/// that is an audited search of its own.
+fn active_entries(scope: &Scope<'_>) -> Vec<String> {
+    let form = &scope.request.form;
+    let target = match form.get("kind") {
+        "number" => Msisdn::parse_lenient(form.get("msisdn")).map(BlocklistTarget::Number),
+        "customer" => form.get("customer_code").parse().ok().map(BlocklistTarget::Person),
+        "sp" => form.get("sp_id").parse().ok().map(BlocklistTarget::Sp),
+        _ => None,
+    };
+    describe_active(scope.request, |_| target)
 }
 
 fn search_person() -> Task {

@@ -15,15 +15,17 @@ use serde_json::{Value, json};
 
 use super::payers::payer;
 use super::{is_staff, of_customer, read_customer};
+use crate::pages::labels;
 
 pub(super) fn tasks() -> Vec<Task> {
     vec![
         add(),
         of_member("set_member", "修改代付规则", "Change the rule")
             .intro(
-                "自本月话费起生效，成员将收到短信通知。",
-                "The rule applies from this month's bill, and the member is told by SMS.",
+                "新规则自本月话费起取代现行规则，成员将收到短信通知。由“全额”改为其他规则会减少代付，超出部分由成员自付。",
+                "The rule replaces the current one from this month's bill, and the member is told by SMS. Another rule may cover less than the whole bill, and the member pays the rest.",
             )
+            .preface(|page, scope| add_member(page, scope, rule_in_force(scope)))
             .edits_from("/v1/corporate-customers/{id}/members/{msisdn}", terms_in_force)
             .inputs([payer("payer_id"), rule(), since()])
             .done("代付规则已保存。", "The member's rule was saved."),
@@ -83,12 +85,25 @@ fn check_new(scope: &Scope<'_>, number: &str) -> Result<(), FormError> {
 
 /// Starts a task about the member of the link. Staff see its number masked.
 fn of_member(operation: &'static str, zh: &str, en: &str) -> Task {
-    let add_number = |page: &mut PageBuilder<'_>, scope: &Scope<'_>| {
-        let number = Msisdn::parse_lenient(scope.link.get("msisdn"));
-        let shown = number.map(|number| if is_staff(scope) { number.masked() } else { number.to_string() });
-        page.facts(vec![(scope.lang.t("成员", "Member"), Cell::maybe(shown))]);
-    };
-    of_customer(operation, zh, en).inputs([hidden("msisdn")]).preface(add_number)
+    of_customer(operation, zh, en).inputs([hidden("msisdn")]).preface(|page, scope| add_member(page, scope, None))
+}
+
+fn add_member(page: &mut PageBuilder<'_>, scope: &Scope<'_>, rule: Option<String>) {
+    let number = Msisdn::parse_lenient(scope.link.get("msisdn"));
+    let shown = number.map(|number| if is_staff(scope) { number.masked() } else { number.to_string() });
+    page.facts(vec![
+        (scope.lang.t("成员", "Member"), Cell::maybe(shown)),
+        (scope.lang.t("现行规则", "Current rule"), Cell::maybe(rule)),
+    ]);
+}
+
+/// Returns the member's current rule in words.
+fn rule_in_force(scope: &Scope<'_>) -> Option<String> {
+    let current = scope.current;
+    let kind = serde_json::from_value(current["rule"].clone()).ok()?;
+    let amount = serde_json::from_value(current["amount"].clone()).ok();
+    let items: Vec<_> = serde_json::from_value(current["items"].clone()).unwrap_or_default();
+    Some(labels::terms(scope.lang, kind, amount, &items))
 }
 
 fn terms_in_force(member: &Value) -> Value {

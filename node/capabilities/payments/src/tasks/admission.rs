@@ -55,10 +55,9 @@ fn valid_until(document: &str) -> Input {
 }
 
 fn scan(document: &str) -> Input {
-    attachment(format!("{document}.scan"), "照片或扫描件", "Photo or scan").accept(".jpg,.jpeg,.png,.webp,.pdf").hint(
-        "JPG、PNG 或 PDF 文件，不超过 5 MB。提交未成功时须重新选择。",
-        "A JPEG, PNG or PDF file of at most 5 MB. If the form is refused, choose it again.",
-    )
+    attachment(format!("{document}.scan"), "照片或扫描件", "Photo or scan")
+        .accept(".jpg,.jpeg,.png,.webp,.pdf")
+        .hint("必须上传。JPG、PNG 或 PDF 文件，不超过 5 MB。", "Required: a JPEG, PNG or PDF file of at most 5 MB.")
 }
 
 /// Returns the name of each kind of document, with its label in Chinese and in English.

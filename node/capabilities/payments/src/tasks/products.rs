@@ -90,14 +90,17 @@ fn term_tasks() -> Vec<Task> {
                 check_price(body, scope)
             }),
         submitted(task("change_product", "修改商品", "Edit the product"))
-            .intro(
+            .warning(
                 "修改后商品暂停销售，须重新审核并上架；仅延长发货时限的除外。已有订单不受影响。",
                 "The product goes off sale until it is reviewed and published again, unless you only extend the timeout. Existing orders keep their terms.",
             )
             .edits_state(Permission::SpRead, |state, link| terms_in_force(state, link).map(terms_json))
             .inputs(term_inputs())
             .finish(check_price)
-            .done("修改已提交。", "The change was submitted."),
+            .done(
+                "修改已提交。商品如已转为待审核，则暂停销售，审核通过后请重新上架。",
+                "The change was submitted. If the product is now in review, it is off sale: publish it after the approval.",
+            ),
         done(submitted(task("change_product", "申请重新上架", "Submit it again").named("resubmit_product")))
             .replaces_nothing()
             .finish(|body, scope| {

@@ -100,7 +100,7 @@ fn check_identity() -> Task {
         })
         .inputs([
             id_document,
-            month("opening_month", "开户月份", "Month of opening").optional(),
+            month("opening_month", "开户月份", "Month of opening").optional().hint("年份和月份，如 2026-12。", "A year and a month, such as 2026-12."),
             group("最近一次充值", "The last top-up", top_up),
             group("30 天内的任意一笔订单", "An order of the last 30 days", order),
             group("本人到营业厅", "In person", [outlet]),

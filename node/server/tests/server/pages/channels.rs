@@ -496,6 +496,20 @@ async fn every_function_works_on_the_web() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn refused_recharge_card_leads_back_to_the_form() {
+    let province = Box::pin(Province::start()).await;
+    let node = &province.site.node;
+    let _actors = node.actors().await;
+    node.open(local(1), Money::ZERO).await;
+    let mut browser = province.site.browser();
+    browser.sign_in(local(1), TEST_PASSWORD).await;
+    let form = [("method", "recharge_card"), ("card_pin", "12345678901234567")];
+    let result = browser.submit("/top-up", "/top-up", &form).await.location;
+    province.next_sms(local(1), 0).await;
+    browser.assert_contains(&result, &["Top-up failed", "href=\"/top-up\">Try again"]).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn every_function_works_by_sms() {
     Box::pin(check_column(1, Channel::Sms)).await;
 }

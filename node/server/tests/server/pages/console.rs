@@ -117,6 +117,9 @@ async fn conflicting_roles_are_named() {
     let form = [("id", "new"), ("roles", "operator"), ("roles", "finance")];
     let refused = site.staff_user("an").await.edit("/tasks/add_user?lang=zh", &form).await;
     assert!(refused.text.contains("“省运维”与“财务”不能由同一人担任"), "{}", refused.text);
+    let form = [("id", "new"), ("roles", "reviewer"), ("roles", "finance"), ("roles", "auditor")];
+    let refused = site.staff_user("an").await.edit("/tasks/add_user?lang=zh", &form).await;
+    assert!(refused.text.contains("”、“"), "{}", refused.text);
 }
 
 #[tokio::test(start_paused = true)]
@@ -242,9 +245,8 @@ async fn search_recognizes_ids_numbers_and_names() {
     agent.assert_contains(&shown, &["a thing", "On sale"]).await;
 
     assert!(!operator.assert_contains(&search(&local(1).to_string()), &["Guangdong"]).await.contains(&subscriber));
-    for personal in [id.to_owned(), payment.to_string()] {
-        operator.get(&search(&personal)).await.assert_error(403, "not_permitted");
-    }
+    operator.assert_contains(&search(id), &["only these roles can open it"]).await;
+    operator.get(&search(&payment.to_string())).await.assert_error(403, "not_permitted");
 }
 
 #[tokio::test(start_paused = true)]
@@ -279,6 +281,9 @@ async fn search_finds_tickets_request_ids_and_visitors_payments() {
     agent.assert_contains(&ticket, &["read as a ticket ID", "Valid", &format!("/operator{path}")]).await;
     agent.assert_contains(&format!("/search?for={order}-2"), &["no such ticket"]).await;
     operator.get(&ticket).await.assert_error(403, "not_permitted");
+    let short = agent.get("/search?for=1892200110").await;
+    short.assert_error(400, "invalid_msisdn");
+    assert!(short.text.contains("id=\"for-wrong\">A mobile number has 11 digits, and this has 10."), "{}", short.text);
     agent.assert_contains("/search?for=c2b7-0017", &["request ID", &link]).await;
     assert!(!operator.assert_contains("/search?for=c2b7-0017", &[]).await.contains(&link));
     let elsewhere = agent.get("/search?for=O20260101120000000-51-00001").await;

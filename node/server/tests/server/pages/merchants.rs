@@ -149,6 +149,14 @@ async fn admission_leads_from_the_application_to_the_first_sale() {
     let page = reviewer.assert_contains(&requested, &["Corner Shop", CREDIT_CODE, "2098-05-06"]).await;
     let scan = between(&page, "href=\"", "\"").into_iter().rfind(|link| link.contains("/scan?")).unwrap();
     assert_eq!(reviewer.get(&scan).await.text, "%PDF-new");
+
+    // The replaced scan remains evidence.
+    let licence = |state: &State| state.application_of(sp).unwrap().documents[0].sha256.unwrap();
+    let old = site.node.context.replica.read(licence);
+    reviewer.approve(&site.pending_requests()[0]).await;
+    assert!(site.node.context.replica.read(|state| licence(state) != old && state.blobs().any(|blob| blob == old)));
+    reviewer.assert_contains(&complete, &["Replaced documents"]).await;
+    assert_eq!(reviewer.get(&scans[0]).await.status, StatusCode::OK);
 }
 
 #[tokio::test(start_paused = true)]
@@ -170,6 +178,7 @@ async fn faulty_application_shows_the_error_beside_its_field() {
         let refused = clerk.edit("/tasks/request_sp_admission", &form).await;
         let error = between(&refused.text, &format!("id=\"{name}-wrong\">"), "<").concat();
         assert!(error.contains(text), "{name}: {error}: {}", refused.text);
+        assert_eq!(refused.text.contains("文件未保留"), !name.ends_with("scan"), "{name}: {}", refused.text);
         assert_eq!(HtmlForm::of(&refused.text).value("contact_name"), "Li Lei");
     }
     assert_eq!(site.node.context.replica.read(|state| state.sp_applications().count()), 0);
@@ -215,7 +224,10 @@ async fn ticket_admits_once_and_only_at_the_gate_of_its_merchant_and_product() {
         let form = [("code", code), ("product", gate), ("decision", decision)];
         let page = merchant.submit("/sp/tickets", "/sp/tickets", &form).await.text;
         assert_eq!(between(&page, "data-status=\"", "\""), [expected], "{page}");
+        assert!(expected != "ticket_not_found" || page.contains(&format!("<dd>{code}")), "{page}");
     }
+    let mut auditor = Box::pin(site.staff_user("shen")).await;
+    auditor.assert_contains("/audit", &["Check-in of a ticket", "zhu"]).await;
 }
 
 #[tokio::test(start_paused = true)]

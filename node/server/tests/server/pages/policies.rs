@@ -80,6 +80,9 @@ async fn contradiction_names_the_other_setting_and_keeps_the_input() {
         "{}",
         refused.text
     );
+    let key = "accounts.limits.virtual.basic.daily";
+    let refused = maker.edit("/tasks/set_policy_wallet_limits?lang=zh", &[(key, "1")]).await;
+    assert!(refused.text.contains(&format!("id=\"{key}-wrong\">“")), "{}", refused.text);
     assert_eq!(site.pending_requests(), [""; 0]);
 }
 

@@ -246,6 +246,11 @@ impl Field {
         Self { group: title, ..self }
     }
 
+    /// Returns `false` if there is no explanation, or if the error already has it.
+    fn shows_help(&self) -> bool {
+        !self.help.is_empty() && self.error.as_ref().is_none_or(|error| !error.contains(&self.help))
+    }
+
     fn has(&self, value: &str) -> bool {
         self.value == value
     }
@@ -279,6 +284,11 @@ impl FieldHtml<'_> {
         fields.iter().map(|field| FieldHtml { field, ..*self }.to_string()).collect()
     }
 
+    /// Splits a label before its colon, if it has one.
+    fn name_and_explanation<'l>(&self, label: &'l str) -> Option<(&'l str, &'l str)> {
+        label.find('：').or_else(|| label.find(": ")).map(|at| label.split_at(at))
+    }
+
     fn is_same(&self, a: &str, b: &str) -> bool {
         a == b
     }
@@ -287,6 +297,14 @@ impl FieldHtml<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn help_is_hidden_if_the_error_repeats_it() {
+        let refused =
+            |error: &str| Field { error: Some(error.to_owned()), ..Field::text("id", "Name").help("Letters.") };
+        assert!(!refused("Letters.").shows_help());
+        assert!(refused("The name is taken.").shows_help());
+    }
 
     #[test]
     fn select_with_too_many_options_becomes_a_text_input() {

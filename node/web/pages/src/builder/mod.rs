@@ -142,7 +142,7 @@ impl<'a> PageBuilder<'a> {
 
     /// Starts the page at `path`, titled as in the sidebar.
     pub fn named(request: &'a PageRequest, path: &str) -> Self {
-        Self::new(request, navigation::name(request.portal.map.links(), request.lang, path), path)
+        Self::new(request, navigation::name(request.portal.contents.links.iter().copied(), request.lang, path), path)
     }
 
     /// Makes the page refresh its content every five seconds, if the browser runs scripts.
@@ -193,7 +193,7 @@ impl<'a> PageBuilder<'a> {
         self.buttons.push((label, link.into(), false));
     }
 
-    /// Adds a numbered list of codes in a monospace font.
+    /// Adds codes in a monospace font. Several are numbered, and a click selects a single one.
     pub fn codes(&mut self, codes: Vec<String>) {
         self.blocks.push(Block::Codes(codes));
     }
@@ -414,7 +414,10 @@ impl<'a> PageBuilder<'a> {
     pub fn render(mut self, problem: Option<&ApiProblem>) -> Response {
         self.layout.keep_request_id(&self.request.form, problem);
         let error = problem.map(|problem| FormError::of(problem, self.request.lang));
-        self.render_with(status_of(problem), error)
+        match self.request.unmasking_reason() {
+            Some(Err(error)) if problem.is_none() => self.render_with(StatusCode::BAD_REQUEST, Some(error)),
+            _ => self.render_with(status_of(problem), error),
+        }
     }
 
     /// Renders the page with `status`, and with `error` above it and beside its field.

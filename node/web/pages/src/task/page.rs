@@ -16,18 +16,22 @@ use super::input::{Input, Kind, fields};
 use super::links::BACK;
 use super::reading::{Reader, Texts, fill, fill_row, is_origin_key, row_numbers, rows_at, unit_key};
 use super::submission::{Outcome, PURPOSE, place};
-use super::{File, Scope, Source, TASKS, Task};
+use super::{File, Scope, Source, Task};
 use crate::builder::{Cell, Field, Form, PageBuilder, Table};
 use crate::form::Fields;
+use crate::labels::any_role;
 use crate::layout::{FormError, status_of};
 use crate::notice;
 use crate::page::Page;
 use crate::request::{ErrorPage, PageRequest, PageResult, TOKEN, WORK_ORDER};
 use crate::routes::PENDING_APPROVALS;
-use crate::upload::Upload;
+use crate::routes::TASKS;
+use crate::upload::{FILE, Upload};
 
 /// The hidden field with the values in force when the form was opened.
 const OPENED: &str = "opened";
+/// The hidden field with a MAC of the value that the form was opened to replace.
+const REPLACED: &str = "replaced";
 /// The field in which the user names a subject.
 const FIND: &str = "find";
 /// The error code of a form whose values in force are no longer those with which it was opened.
@@ -54,7 +58,8 @@ async fn show(mut request: PageRequest) -> PageResult {
         return Ok(ask_for_subject(&request, task, &link, subject));
     }
     let current = request.or_error_page(task.current(&request, &link).await)?;
-    let view = View { task, scope: Scope::new(&request, &link, &current) };
+    let record = Box::pin(task.record(&request, &link)).await;
+    let view = View { task, scope: Scope { record: &record, ..Scope::new(&request, &link, &current) } };
     let mut texts = Texts::new();
     fill(&task.inputs, "", &current, &mut texts);
     let mut proposed = Vec::new();
@@ -112,9 +117,18 @@ async fn submit(mut request: PageRequest) -> PageResult {
         return Ok(ask_for_subject(&request, task, &link, subject));
     }
     let current = request.or_error_page(task.current(&request, &link).await)?;
-    let view = View { task, scope: Scope::new(&request, &link, &current) };
+    let record = Box::pin(task.record(&request, &link)).await;
+    let view = View { task, scope: Scope { record: &record, ..Scope::new(&request, &link, &current) } };
     let opened = decode(request.form.get(OPENED)).unwrap_or_else(|| task.shown_values(&current));
     let mut shown = Shown::new(request.form.clone(), opened);
+    if request.form.non_empty(REPLACED).is_some_and(|seen| view.replaced_mac().as_deref() != Some(seen)) {
+        let text = request.t(
+            "您填写期间，他人修改了现行内容，本次尚未提交。请核对本页显示的最新内容后再次提交。",
+            "Another user changed the current value while you were editing, so nothing was submitted. Check it on this page and submit the form again.",
+        );
+        let errors = vec![FormError::new("", text, CHANGED_MEANWHILE)];
+        return Ok(view.render(Shown { errors, status: StatusCode::CONFLICT, ..shown }));
+    }
     if let Some(texts) = task.with_row_change(&request.form) {
         return Ok(view.render(Shown { texts, ..shown }));
     }
@@ -138,6 +152,8 @@ async fn submit(mut request: PageRequest) -> PageResult {
             ));
         }
     }
+    shown.lost_files = files.iter().map(|file| file.input.clone()).collect();
+    shown.lost_files.extend(upload.as_ref().filter(|file| !file.is_missing()).map(|_| FILE.to_owned()));
     if !reader.errors.is_empty() {
         return Ok(view.render(Shown { errors: reader.errors, status: StatusCode::BAD_REQUEST, ..shown }));
     }
@@ -158,13 +174,26 @@ async fn submit(mut request: PageRequest) -> PageResult {
             {
                 return Ok(page);
             }
-            shown.errors = vec![place(request.lang, &reader.controls, &problem)];
+            let explained = task.explanation.and_then(|explain| explain(&view.scope, &problem));
+            shown.errors = vec![explained.unwrap_or_else(|| place(request.lang, &reader.controls, &problem))];
             Ok(view.render(Shown { status: status_of(Some(&problem)), problem: Some(problem), ..shown }))
         }
     }
 }
 
+/// Returns a GET of `path`, with the subjects of `link` in place of their names in braces.
+fn read_of(path: &str, link: &Fields) -> Request<Value> {
+    let named = |path: String, (name, value)| path.replace(&format!("{{{name}}}"), &encoded(value));
+    Request::get(link.without(BACK).fold(path.to_owned(), named))
+}
+
 impl Task {
+    /// Returns the record that the task reads; null if there is none, or if the API does not show it to this user.
+    async fn record(&self, request: &PageRequest, link: &Fields) -> Value {
+        let Some(path) = self.record_path else { return Value::Null };
+        request.api().call(read_of(path, link)).await.unwrap_or_default()
+    }
+
     fn path(&self) -> String {
         format!("{TASKS}/{}", self.id)
     }
@@ -229,9 +258,7 @@ impl Task {
                 values(&*request.read(*permission).await?, link).unwrap_or_default()
             }
             Some(Source::Response(path, values)) => {
-                let named = |path: String, (name, value)| path.replace(&format!("{{{name}}}"), &encoded(value));
-                let path = link.without(BACK).fold(path.unwrap_or(self.operation.path).to_owned(), named);
-                match request.api().call(Request::get(path)).await {
+                match request.api().call(read_of(path.unwrap_or(self.operation.path), link)).await {
                     Ok(response) => values(&response),
                     Err(problem) if problem.status == StatusCode::NOT_FOUND => Value::Null,
                     // An empty form would reset the values.
@@ -313,6 +340,8 @@ struct Shown {
     conflict: Option<Table>,
     /// The labels of the inputs that the link has filled in.
     proposed: Vec<&'static str>,
+    /// The controls in which the user has chosen a file. A page cannot fill them in again.
+    lost_files: Vec<String>,
 }
 
 impl Shown {
@@ -326,6 +355,7 @@ impl Shown {
             is_unchanged: false,
             conflict: None,
             proposed: Vec::new(),
+            lost_files: Vec::new(),
         }
     }
 }
@@ -345,10 +375,10 @@ impl<'a> View<'a> {
             let mut query = form_urlencoded::Serializer::new(String::new());
             page.layout.other_language += &format!("&{}", query.extend_pairs(link.without("")).finish());
         }
-        if let Some(back) = link.local_path(BACK) {
-            page.quiet_button(lang.t("← 返回", "← Back"), back);
-            page.highlight_owner_of(back);
-        }
+        let back = link.local_path(BACK);
+        let target = back.unwrap_or_else(|| page.layout.first()).to_owned();
+        page.quiet_button(lang.t("← 返回", "← Back"), target);
+        back.into_iter().for_each(|back| page.highlight_owner_of(back));
         let named = self.task.subjects.iter().filter_map(|subject| {
             Some((subject.label.get(lang), subject.cell(&self.scope, link.non_empty(&subject.name)?)))
         });
@@ -403,6 +433,12 @@ impl<'a> View<'a> {
         Some(self.render(shown))
     }
 
+    /// Returns a MAC of the value that the task [replaces](Task::replaces).
+    fn replaced_mac(&self) -> Option<String> {
+        let value = self.task.replaced?(&self.scope);
+        Some(self.scope.request.portal.session_keys.values_mac(&self.task.id, &format!("{REPLACED} {}", json!(value))))
+    }
+
     /// Returns the page that says that the record has been removed since its form was opened.
     fn report_removal(&self) -> Response {
         let text = self.scope.lang.t(
@@ -412,9 +448,9 @@ impl<'a> View<'a> {
         self.page().render_with(StatusCode::CONFLICT, Some(FormError::new("", text, CHANGED_MEANWHILE)))
     }
 
-    fn render(&self, shown: Shown) -> Response {
+    fn render(&self, mut shown: Shown) -> Response {
         let Self { task, scope } = self;
-        let Scope { request, lang, link, current } = *scope;
+        let Scope { request, lang, link, current, .. } = *scope;
         let mut page = self.page();
         match &shown.problem {
             Some(problem) => page.layout.keep_request_id(&request.form, Some(problem)),
@@ -441,15 +477,29 @@ impl<'a> View<'a> {
         if !shown.proposed.is_empty() {
             let labels = shown.proposed.join(lang.t("、", ", "));
             page.note(&lang.t(
-                format!("以下各项已按链接预先填写，提交前请核对：{labels}。"),
+                format!("提交前请核对已预填的内容：{labels}。"),
                 format!("The link has filled in these fields, so check them before you submit: {labels}."),
             ));
+        }
+
+        let again = lang.t("文件未保留，请重新选择。", "The file was not kept. Choose it again.");
+        // An error without a field would be hidden by the list of invalid fields.
+        if shown
+            .errors
+            .first()
+            .is_some_and(|error| fields(&task.inputs).iter().any(|input| error.field.starts_with(&input.key)))
+        {
+            let lost = shown.lost_files.iter().map(|key| FormError::new(key, again, ErrorCode::MissingField.code()));
+            shown.errors.extend(lost);
+        } else if !shown.lost_files.is_empty() {
+            page.note(again);
         }
 
         let has_file = task.count(|kind| matches!(kind, Kind::File | Kind::Attachment)) > 0;
         let form = Form::post(task.path() + if has_file { "/upload" } else { "" }).of_task();
         let form = link.without("").fold(form, |form, (name, value)| form.hidden_as(name, value));
         let form = form.hidden(OPENED, task.is_edit().then(|| task.with_mac(request, &encode(&shown.opened))));
+        let form = form.hidden(REPLACED, self.replaced_mac());
         let texts = shown.texts.without("").map(|(name, text)| {
             let is_origin = is_origin_key(name) && !text.is_empty();
             (name.to_owned(), if is_origin { task.with_mac(request, text) } else { text.to_owned() })
@@ -505,8 +555,15 @@ impl<'a> View<'a> {
             return request.redirect(&path);
         }
         let mut page = self.page();
-        let pending = lang.t("已提交，复核通过后生效。", "Submitted. It takes effect when a second user approves it.");
-        page.status(if approval.is_some() { pending.to_owned() } else { task.notice(lang) });
+        let mut checkers: Vec<_> =
+            task.operation.permissions.iter().flat_map(|permission| permission.rule().checkers).copied().collect();
+        checkers.dedup();
+        let checkers = any_role(lang, &checkers);
+        let pending = lang.t(
+            format!("已提交，由{checkers}复核通过后生效。"),
+            format!("Submitted. It takes effect when a second user approves it ({checkers})."),
+        );
+        page.status(if approval.is_some() { pending } else { task.notice(lang) });
         match (task.receipt, secret) {
             (Some(add), _) => add(&mut page, &response),
             (None, Some(secret)) => {

@@ -54,6 +54,21 @@ fn half_width(text: &str) -> String {
     plain_chars(text).collect::<String>().trim().to_owned()
 }
 
+/// Returns `text` without the first of `units` that it ends with.
+fn without_unit<'a>(text: &'a str, units: &[impl AsRef<str>]) -> &'a str {
+    units.iter().find_map(|unit| text.strip_suffix(unit.as_ref())).unwrap_or(text).trim()
+}
+
+/// Returns the ms of a number followed by the name of the selected unit. A unit that is typed after the number counts
+/// instead, as in `90 天 min`.
+fn parse_duration(text: &str) -> Option<i128> {
+    let (typed, selected) = text.rsplit_once(' ')?;
+    let own = TIME_UNITS
+        .into_iter()
+        .find_map(|(_, size, zh, en)| scaled(typed.strip_suffix(zh).or_else(|| typed.strip_suffix(en))?.trim(), size));
+    own.or_else(|| scaled(typed, TIME_UNITS.into_iter().find(|(known, ..)| *known == selected)?.1))
+}
+
 /// Returns a date such as `2027/1/5` or `2027年1月5日` as the API writes it.
 fn parse_day(text: &str) -> Option<String> {
     let parts: Vec<_> = text.trim_end_matches('日').split(['-', '/', '.', '年', '月']).collect();
@@ -178,7 +193,9 @@ impl Input {
             Kind::YesNo | Kind::Switch => (InvalidValue, "请选择“是”或“否”。", "Select yes or no."),
             _ => (InvalidValue, "请输入整数。", "Enter a whole number."),
         };
-        self.error(code, lang.t(zh, en))
+        let range = self.range.as_ref().map(|range| self.range_rule(lang, range));
+        let sentences: Vec<_> = [lang.t(zh, en)].into_iter().chain(range.as_deref()).collect();
+        self.error(code, &sentences.join(lang.t("", " ")))
     }
 
     /// Converts the `text` of a single value, which is not empty. It does not check that a choice is offered.
@@ -190,11 +207,12 @@ impl Input {
         let quantity = match self.kind {
             Kind::Yuan => parse_yuan(&plain_yuan(text)),
             Kind::Percent => scaled(narrow.trim_end_matches('%').trim(), PPM_PER_CENT),
-            Kind::Megabytes => scaled(&narrow, MIB),
-            Kind::Duration => narrow.rsplit_once(' ').and_then(|(number, unit)| {
-                scaled(number, TIME_UNITS.into_iter().find(|(known, ..)| *known == unit)?.1)
-            }),
-            Kind::Number => scaled(&narrow, 1),
+            Kind::Megabytes => scaled(without_unit(&narrow, &["MB", "MiB"]), MIB),
+            Kind::Duration => parse_duration(&narrow),
+            Kind::Number => {
+                let number = without_unit(&narrow, self.unit.as_ref().map_or(&[][..], |unit| &unit.0[..]));
+                scaled(number.to_ascii_uppercase().trim_start_matches(self.prefix).trim(), 1)
+            }
             _ => return self.parse_text(lang, text, &narrow),
         };
         let quantity = quantity.ok_or_else(|| self.malformed(lang))?;
@@ -231,7 +249,8 @@ impl Input {
         let value = match self.kind {
             Kind::Day => parse_day(narrow).map(Value::from),
             Kind::Time => parse_time(narrow).map(Value::from),
-            Kind::Month => parse_day(&format!("{narrow}-01")).and_then(|day| Some(day.get(..7)?.into())),
+            Kind::Month => parse_day(&format!("{}-01", narrow.replace(' ', "").trim_end_matches('月')))
+                .and_then(|day| Some(day.get(..7)?.into())),
             Kind::TimeOfDay => parse_time_of_day(narrow).map(Value::from),
             Kind::Phone => Msisdn::parse_lenient(text).map(|number| number.to_string().into()),
             Kind::YesNo | Kind::Switch => text.parse::<bool>().ok().map(Value::from),
@@ -248,7 +267,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::task::input::{day, duration, megabytes, number, percent, phone, time, time_of_day, yuan};
+    use crate::task::input::{day, duration, megabytes, month, number, percent, phone, time, time_of_day, yuan};
 
     proptest! {
         #[test]
@@ -296,6 +315,13 @@ mod tests {
             (duration("a", "", ""), "90 d", json!(7_776_000_000_i64)),
             (duration("a", "", ""), "1.5 h", json!(5_400_000)),
             (number("a", "", ""), "1,000", json!(1_000)),
+            (number("a", "", "").prefix("T+"), "t＋1", json!(1)),
+            (number("a", "", "").unit("天", "days"), "90 天", json!(90)),
+            (number("a", "", "").unit("天", "days"), "90days", json!(90)),
+            (megabytes("a", "", ""), "2 MB", json!(2 << 20)),
+            (duration("a", "", ""), "90 天 min", json!(7_776_000_000_i64)),
+            (duration("a", "", ""), "5毫秒 s", json!(5)),
+            (month("a", "", ""), "2026 年 12 月", json!("2026-12")),
             (day("a", "", ""), "2026年12月6日", json!("2026-12-06")),
             (time("a", "", ""), "2026-12-26T20:00", json!("2026-12-26T20:00:00+08:00")),
             (time_of_day("a", "", ""), "9：30", json!("09:30")),
@@ -315,6 +341,7 @@ mod tests {
             (yuan("a", "", ""), "-1", "不能小于 ¥0.00。"),
             (yuan("a", "", ""), "0.001", "请输入金额，最多两位小数，如 12.50。"),
             (number("a", "", "").unit("天", "days").range(1..=31), "32", "应在 1 天 至 31 天 之间。"),
+            (number("a", "", "").unit("天", "days").range(1..=31), "3 月", "请输入整数。应在 1 天 至 31 天 之间。"),
             (day("a", "", ""), "2027-02-30", "请输入日期，如 2027-01-31。"),
         ] {
             assert_eq!(input.parse(Lang::Chinese, text).expect_err(text).text, expected);

@@ -12,8 +12,8 @@ use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{DefaultBodyLimit, Query, State};
 use axum::http::header::{
-    ACCEPT, ACCEPT_LANGUAGE, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, SET_COOKIE, STRICT_TRANSPORT_SECURITY,
-    TRANSFER_ENCODING,
+    ACCEPT, ACCEPT_LANGUAGE, CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, COOKIE, HOST, ORIGIN, SET_COOKIE,
+    STRICT_TRANSPORT_SECURITY, TRANSFER_ENCODING,
 };
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -83,7 +83,7 @@ struct Bar<'a> {
     start_url: &'a str,
     roles: Vec<RoleLink>,
     current: &'static str,
-    /// The label and the URL of the story's next step, while the user is in the middle of it.
+    /// The label and the URL of the story's next step, for its roles and while it is under way.
     next_step: Option<(String, String)>,
     phone: Option<Phone>,
 }
@@ -228,7 +228,8 @@ impl Proxy {
         });
         let roles = web::role_links(&nation.role_urls, lang);
         let steps = story::steps(nation, lang);
-        let next_action = steps[0].is_done.then(|| steps.into_iter().find(|step| !step.is_done)?.action).flatten();
+        let is_under_way = steps[0].is_done && story::CAST.contains(&self.role.key);
+        let next_action = is_under_way.then(|| steps.into_iter().find(|step| !step.is_done)?.action).flatten();
         // A form of the start page cannot be sent from another origin.
         let next_step = next_action
             .map(|action| (action.label, if action.is_form { format!("{}/", nation.start_url) } else { action.url }));
@@ -263,7 +264,9 @@ async fn forward(State(proxy): State<Arc<Proxy>>, method: Method, uri: Uri, sent
     let mut headers = HeaderMap::new();
     headers.insert(ACCEPT_LANGUAGE, HeaderValue::from_static(lang.code()));
     for (name, value) in &sent {
-        if *name == ACCEPT || *name == CONTENT_TYPE || name.as_str() == "mpss-refresh" {
+        // The node builds an invitation from `Origin`, which it compares with `Host`.
+        let is_origin = sent.contains_key(ORIGIN) && [ORIGIN, HOST].contains(name);
+        if is_origin || *name == ACCEPT || *name == CONTENT_TYPE || name.as_str() == "mpss-refresh" {
             headers.insert(name.clone(), value.clone());
         }
     }

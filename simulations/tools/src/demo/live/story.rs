@@ -23,6 +23,8 @@ use crate::demo::subscribers::PASSWORD;
 pub(super) const SEE_DEBIT: &str = "/story/debit";
 /// The path of the form that kills the leader.
 pub(super) const KILL_LEADER: &str = "/story/kill-leader";
+/// The keys of the roles that act in the story.
+pub(super) const CAST: [&str; 4] = ["traveller", "roaming", "agent", "supervisor"];
 /// The product that the story suggests.
 const PRODUCT: &str = "珠江夜游";
 /// Timeout for the election of a new leader.
@@ -181,7 +183,7 @@ fn see_debit(nation: &Nation, story: &Story, balance: &str, lang: Lang) -> Step 
             ),
         ),
         is_done: story.has_seen_debit,
-        action: url.map(|url| Action::link(lang.t("打开她的钱包", "Open her wallet"), url)),
+        action: url.map(|url| Action::link(lang.t("查看李娜钱包的扣款", "See the debit in 李娜’s wallet"), url)),
     }
 }
 

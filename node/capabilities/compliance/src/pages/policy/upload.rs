@@ -47,8 +47,12 @@ pub(super) fn who_may_change(lang: Lang) -> &'static str {
 
 async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::BooksRead)?;
+    Ok(upload_page(&request).render(None))
+}
+
+fn upload_page(request: &PageRequest) -> PageBuilder<'_> {
     let lang = request.lang;
-    let mut page = PageBuilder::new(&request, lang.t("导入与导出策略", "Import and export the policies"), PATH);
+    let mut page = PageBuilder::new(request, lang.t("导入与导出策略", "Import and export the policies"), PATH);
     page.button(lang.t("下载策略文件", "Download the file"), FILE);
     page.quiet_button(lang.t("全部策略", "All policies"), POLICIES);
     page.paragraph(lang.t(
@@ -56,7 +60,7 @@ async fn show(request: PageRequest) -> PageResult {
         "Upload a file to change several topics at once, or to take another province's values. It may have only the keys that change. The next page shows the differences, and changes nothing.",
     ));
     page.form(upload_form(lang));
-    Ok(page.render(None))
+    page
 }
 
 fn upload_form(lang: Lang) -> Form {
@@ -74,10 +78,14 @@ async fn upload(mut request: PageRequest) -> PageResult {
     request.require_staff(Permission::BooksRead)?;
     let upload = request.upload.take().ok_or_else(|| request.error_page(&ErrorCode::BodyIncomplete.into()))?;
     let bytes = request.read_upload(upload, request.portal.settings().http.body_bytes_max).await;
-    let bytes = request.or_error_page(bytes)?;
+    let refuse = |status, error| {
+        let error = FormError { field: "file".to_owned(), ..error };
+        upload_page(&request).render_with(status, Some(error))
+    };
+    let bytes = bytes.map_err(|problem| refuse(status_of(Some(&problem)), FormError::of(&problem, request.lang)))?;
     let Ok(text) = std::str::from_utf8(&bytes) else {
         let advice = request.t("请将文件另存为 UTF-8 编码后重新上传。", "Save the file as UTF-8, and upload it again.");
-        return Err(request.message(StatusCode::BAD_REQUEST, advice, ErrorCode::InvalidPolicy.code()).into());
+        return Ok(refuse(StatusCode::BAD_REQUEST, FormError::new("", advice, ErrorCode::InvalidPolicy.code())));
     };
     Box::pin(render_check(&request, text, StatusCode::OK, None)).await
 }

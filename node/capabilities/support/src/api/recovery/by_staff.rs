@@ -59,7 +59,9 @@ async fn check_identity(State(api): State<ApiState>, call: ApiRequest) -> Handle
     let check = Box::pin(answers::compare(&api, msisdn, &input)).await?;
     if !check.has_enough_answers() {
         let detail = "give at least two answers; this attempt was not counted".to_owned();
-        return Err(Problem::refused(Refusal::IdentityNotProved).with_detail(detail));
+        return Err(Problem::refused(Refusal::IdentityNotProved)
+            .with_detail(detail)
+            .in_chinese("请至少填写两个问题的回答，本次不计入失败次数"));
     }
     submit(&api, call.request(key, &input), Command::CheckIdentity(Box::new(check)), None).await
 }

@@ -69,7 +69,12 @@ async fn flagged_product_shows_its_word_to_staff_only_and_can_be_approved() {
     let mut reviewer = site.staff_user("hua").await;
     let list = "/review?list=flagged";
     let word = "<mark>枪支</mark>";
-    reviewer.assert_contains("/review", &[word, "herbal tea", "Flagged <small>1<"]).await;
+    reviewer
+        .assert_contains(
+            "/review",
+            &[word, "herbal tea", "Flagged <small>1<", "Approve anyway", "value=\"The title has prohibited"],
+        )
+        .await;
     reviewer.assert_contains(&format!("/merchants/products/{flagged}"), &[word]).await;
     let id = flagged.to_string();
     let form = [("id", id.as_str()), ("version", "1"), ("back", list)];

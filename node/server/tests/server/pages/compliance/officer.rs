@@ -83,6 +83,9 @@ async fn case_leads_to_a_frozen_account_a_checked_report_and_the_monthly_file() 
     assert_eq!(officer.get(&format!("/service/work-orders/{id}")).await.location, case);
     let page = officer.assert_contains(&case, &["Many to one", "Transfer received", &local(3).masked()]).await;
     assert!(!page.contains(&local(1).to_string()) && !page.contains("Suspend merchant"), "{page}");
+    let vague = officer.submit(&case, &case, &[("unmask_reason", "x")]).await;
+    assert_has(&vague.text, &["id=\"unmask_reason-wrong\"", "value=\"x\"", &local(3).masked()]);
+    assert!(!vague.text.contains(&local(1).to_string()), "{}", vague.text);
     let unmasked = officer.submit(&case, &case, &[("unmask_reason", "to call the customer")]).await;
     assert_has(&unmasked.text, &[&format!("/service/subscribers/{}", local(1))]);
 
@@ -102,7 +105,7 @@ async fn case_leads_to_a_frozen_account_a_checked_report_and_the_monthly_file() 
     checker.approve_only_request(&[&case, "STR-42", ">Reported<"]).await;
     officer.language = "zh";
     let page = officer.assert_contains(&case, &[">已报告<", "STR-42", "收到 2 名付款人的转账"]).await;
-    assert!(!page.contains("认定误报"), "{page}");
+    assert!(!page.contains("认定误报") && !page.contains("/ignore\"") && page.contains("生成了风险事件"), "{page}");
     assert!(!officer.assert_contains("/compliance/cases", &[]).await.contains(&case));
     officer.assert_contains("/compliance/cases?view=reported&pattern=many_to_one", &[&case]).await;
     officer.assert_contains("/compliance/rules", &["分散转入 已报告 1", ">0%<", "最少付款人数 2"]).await;
@@ -159,6 +162,22 @@ async fn block_from_a_case_is_shown_to_customer_service_without_the_case() {
     let fields = [&[("kind", "number"), ("msisdn", number.as_str())][..], &block].concat();
     officer.submit_offered(new, new, &fields).await;
     officer.assert_contains("/compliance/blocklist", &["Awaits a checker"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn second_blocklist_entry_about_a_number_needs_a_confirmation() {
+    let site = open_site().await;
+    site.node.open(local(1), Money::yuan(10)).await;
+    let new = "/tasks/add_blocklist_entry";
+    let number = local(1).to_string();
+    let fields = [("kind", "number"), ("msisdn", &number), ("mode", "both"), ("days", "90 天"), ("reason", "review")];
+    let mut officer = site.staff_user("gui").await;
+    officer.submit_offered(new, new, &fields).await;
+    site.staff_user("yan").await.approve_only_request(&["90 days"]).await;
+    refill_rate_limits().await;
+    assert_has(&officer.submit(new, new, &fields).await.text, &["id=\"duplicate-wrong\"", "Entry 1: "]);
+    officer.submit_offered(new, new, &[&fields[..], &[("duplicate", "add")]].concat()).await;
+    site.staff_user("yan").await.approve_only_request(&["Entry 1: "]).await;
 }
 
 #[tokio::test(start_paused = true)]

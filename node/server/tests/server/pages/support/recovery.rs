@@ -63,6 +63,11 @@ async fn subscriber_resets_the_password_alone_and_through_an_agent() {
     let today = site.node.context.replica.read(|state| state.now().business_day().to_string());
     let about = [("msisdn", number.as_str()), ("back", page.as_str())];
     let questions = format!("/tasks/check_identity?msisdn={number}");
+    let single = [&about[..], &[("id_document_end", "002X")]].concat();
+    let refused = agent.submit(&format!("{questions}&lang=zh"), "/tasks/check_identity?lang=zh", &single).await;
+    assert!(refused.text.contains("请至少填写两个问题的回答"), "{}", refused.text);
+    agent.get(&format!("{questions}&lang=en")).await;
+    refill_rate_limits().await;
     let wrong = [about, [("opening_month", "2020-01"), ("id_document_end", "002X")]].concat();
     let refused = agent.submit(&questions, "/tasks/check_identity", &wrong).await;
     refused.assert_error(422, "identity_not_proved");
