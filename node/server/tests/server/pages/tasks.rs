@@ -434,7 +434,7 @@ async fn errors_are_beside_their_fields_in_chinese_and_the_input_is_kept() {
     assert_eq!(refused.status, StatusCode::BAD_REQUEST);
     for (name, text) in [
         ("settle.reserve_ppm", "应在 0% 至 100% 之间。"),
-        ("approval_from_fen", "请输入金额，最多两位小数，如 12.50。"),
+        ("approval_from_fen", "请输入金额，最多两位小数，如 12.50。应在 ¥0.00 至 ¥10,000,000,000.00 之间。"),
     ] {
         for part in [
             format!("id=\"{name}-wrong\">{text}<"),

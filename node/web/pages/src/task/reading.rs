@@ -103,8 +103,6 @@ pub(super) struct Control<'a> {
     pub(super) path: String,
     pub(super) key: String,
     pub(super) input: &'a Input,
-    /// Whether the user has changed the value.
-    pub(super) is_changed: bool,
 }
 
 /// Reads a submitted form.
@@ -142,16 +140,16 @@ impl<'a> Reader<'a> {
                 Kind::Rows(rows) if self.form.has(&key) => self.read_rows(input, rows, [&key, &path], &old),
                 _ => input.read_value(&scope, self.form, &key, &old),
             };
-            let is_changed = result.as_ref().is_ok_and(|new| input.text_of(new) != input.text_of(&old));
             match result {
                 Ok(new) => {
                     let text = input.text_of(&new);
+                    let is_changed = text != input.text_of(&old);
                     set(document, &input.name, new);
                     self.read_branches(input, &text, is_changed, prefixes, document);
                 }
                 Err(error) => self.errors.push(FormError { field: key.clone(), ..error }),
             }
-            self.controls.push(Control { path, key, input, is_changed });
+            self.controls.push(Control { path, key, input });
         }
     }
 

@@ -147,8 +147,7 @@ fn locate<'a>(controls: &'a [Control<'a>], field: &str) -> Option<&'a Control<'a
 pub(super) fn place(lang: Lang, controls: &[Control<'_>], problem: &ApiProblem) -> FormError {
     let error = FormError::of(problem, lang);
     let file = || controls.iter().find(|control| matches!(control.input.kind, Kind::File) && problem.line.is_some());
-    let Some(named) = locate(controls, &error.field).or_else(file) else { return error };
-    let input = named.input;
+    let Some(Control { key, input, .. }) = locate(controls, &error.field).or_else(file) else { return error };
     let bounds = problem.detail.strip_prefix("from ").and_then(|bounds| bounds.split_once(" to "));
     let range = bounds.and_then(|(min, max)| Some(min.parse().ok()?..=max.parse().unwrap_or(i64::MAX)));
     let is_general = GENERAL_CODES.contains(&problem.code.as_str());
@@ -157,20 +156,5 @@ pub(super) fn place(lang: Lang, controls: &[Control<'_>], problem: &ApiProblem) 
         (_, Some(range)) if is_general => input.range_rule(lang, &range),
         _ => error.text.clone(),
     };
-    let Some(changed) = changed_sibling(controls, named) else {
-        return FormError { field: named.key.clone(), text, ..error };
-    };
-    let label = input.label.get(lang);
-    let text = lang.t(format!("“{label}”{text}"), format!("“{label}”: {text}"));
-    FormError { field: changed.key.clone(), text, ..error }
-}
-
-/// Returns the only amount that the user has changed beside the unchanged amount `named`. The API names one of two
-/// amounts that contradict each other, and the user looks for the mistake in the one that they have typed.
-fn changed_sibling<'a>(controls: &'a [Control<'a>], named: &Control<'_>) -> Option<&'a Control<'a>> {
-    let parent = |control: &Control<'_>| control.path.rsplit_once('.').map(|(parent, _)| parent.to_owned());
-    let is_amount = |control: &Control<'_>| matches!(control.input.kind, Kind::Yuan);
-    let mut changed = controls.iter().filter(|control| control.is_changed);
-    let only = changed.next().filter(|_| changed.all(|control| control.input.is_fresh))?;
-    (!named.is_changed && is_amount(named) && is_amount(only) && parent(only) == parent(named)).then_some(only)
+    FormError { field: key.clone(), text, ..error }
 }

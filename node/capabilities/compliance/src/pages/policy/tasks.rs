@@ -219,7 +219,15 @@ fn write_file(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
     let settings: Vec<_> = changed.collect();
     let checked = scope.request.policies(|policies| policies.all()).with(&settings);
     if let Some(problem) = checked.err().into_iter().flatten().next() {
-        return Err(error_of(scope.lang, &problem));
+        let mut error = error_of(scope.lang, &problem);
+        // Of two settings that contradict each other, the user looks for the mistake in the one that they have changed.
+        let group = |key: &str| key.rsplit_once('.').map(|(group, _)| group.to_owned());
+        let is_changed = settings.iter().any(|setting| setting.key == problem.key);
+        let sibling = settings.iter().find(|setting| group(&setting.key) == group(&problem.key));
+        if let Some(sibling) = sibling.filter(|_| !is_changed && error.field == problem.key) {
+            error.field.clone_from(&sibling.key);
+        }
+        return Err(error);
     }
     let mut file = String::new();
     for PolicySetting { key, value } in &settings {
