@@ -11,6 +11,38 @@ use mpss_pages::lang::Lang;
 use mpss_pages::terms::term;
 use mpss_routing::plan_file::operator_name;
 use mpss_values as values;
+use serde_json::Value;
+
+/// Returns `true` if a record changes the policy, whichever permission its keys need.
+pub(crate) fn is_policy_change(action: &str, about: &[String]) -> bool {
+    let is_policy =
+        about.first().is_some_and(|subject| ["policy-file", "accounting-policy"].contains(&subject.as_str()));
+    match Permission::from_name(action) {
+        Some(Permission::PolicySet | Permission::PolicyPublish) => true,
+        Some(Permission::AgreementSet) => is_policy,
+        _ => false,
+    }
+}
+
+/// Returns the title of an operation whose permission covers several, which its new values tell apart.
+pub(crate) fn operation_title(lang: Lang, action: &str, about: &[String], after: &Value) -> Option<&'static str> {
+    let has = |field: &str| after.get(field).is_some();
+    let (zh, en) = match Permission::from_name(action)? {
+        Permission::BlocklistSet if has("days") => ("加入黑名单", "Add to the blocklist"),
+        Permission::BlocklistSet if has("status") => ("移出黑名单", "Remove from the blocklist"),
+        Permission::AgreementSet => match about.first()?.as_str() {
+            _ if is_policy_change(action, about) => (Permission::PolicySet.rule().zh, Permission::PolicySet.rule().en),
+            "chart-of-accounts" => ("修改会计科目表", "Change the chart of accounts"),
+            _ if has("last_four") => ("修改收款账户", "Change a payout account"),
+            _ if has("general") => ("修改费率", "Change fees"),
+            _ if has("valid_from") => ("修改协议", "Change an agreement"),
+            _ if after.is_string() => ("修改文件格式", "Change a file layout"),
+            _ => return None,
+        },
+        _ => return None,
+    };
+    Some(lang.t(zh, en))
+}
 
 /// Returns one fact of the identity check that a request relies on, in words.
 fn identity_check(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
@@ -193,6 +225,16 @@ mod tests {
         assert_eq!(shown("lines", "1330000-1330009 51 \"ChinaMobile\"")[2], "1330000-1330009 四川 (中国移动)");
         assert_eq!(shown("kept_blocks", "1898000 51: 44, and 11 more")[2], "1898000 四川（44 户）、另有 11 项");
         assert_eq!(shown("silent_provinces", "44, 51")[2], "广东、四川");
+    }
+
+    #[test]
+    fn operations_of_one_permission_have_titles_of_their_own() {
+        let title = |action, after| operation_title(Lang::Chinese, action, &["own_funds".to_owned()], &after);
+        assert_eq!(title("blocklist.set", serde_json::json!({ "days": 90 })), Some("加入黑名单"));
+        assert_eq!(title("blocklist.set", serde_json::json!({ "status": "removed" })), Some("移出黑名单"));
+        assert_eq!(title("agreement.set", serde_json::json!({ "last_four": "1234" })), Some("修改收款账户"));
+        assert_eq!(title("agreement.set", serde_json::json!({ "general": {}, "valid_from": "" })), Some("修改费率"));
+        assert_eq!(title("agreement.set", Value::Null), None);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
+use mpss_accounting::pages::approval::recorded_value;
 use mpss_api::ApiProblem;
 use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditCheckpoint, endpoints};
@@ -12,7 +13,7 @@ use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Refusal};
 use mpss_http::ErrorCode;
 use mpss_http::validation::field;
-use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Table, Tone};
+use mpss_pages::builder::{Cell, Field, Form, PageBuilder, Tab, Table, Tone};
 use mpss_pages::console::Console;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
@@ -34,8 +35,11 @@ const READS_MAX: usize = 20;
 const EXPORT_READS_MAX: usize = 100;
 /// Number of recent checkpoints in which cosignatures are looked for.
 const CHECKPOINTS: u64 = 1_000;
-/// Maximum number of changed fields shown for a record.
-const CHANGES_MAX: usize = 5;
+/// The query parameter that hides the records of reads, sign-ins and refusals.
+const ONLY_CHANGES: &str = "changes";
+/// The permissions of the reads that the log records as requested, because it records them before they are served.
+const EARLY_READS: [Permission; 4] =
+    [Permission::ApprovalRead, Permission::OrderRead, Permission::OrderList, Permission::PersonSearch];
 
 /// An audit record (`docs/how-to/access.md`).
 #[derive(Deserialize)]
@@ -71,6 +75,7 @@ const OWN_WORDS: &[(&str, &str, &str)] = &[
     ("node.members", "集群成员变更", "Change of the members"),
     ("node.quarantine", "隔离异常指令", "Quarantine"),
     ("directory.change", "省份地址簿变更", "Change of the directory"),
+    ("ticket.check_in", "检票", "Check-in of a ticket"),
     ("initial settings", "初始配置", "initial settings"),
     ("one-time code", "动态口令", "one-time code"),
     ("recovery code", "恢复码", "recovery code"),
@@ -104,14 +109,33 @@ impl Record {
         let may_be_enrolment =
             self.outcome == "done" || self.code.as_deref() == Some(Refusal::InvitationUnknown.code());
         let is_own = self.checker.is_none() && self.about.first() == Some(&self.actor);
-        action_title(lang, &self.action, is_own && may_be_enrolment)
+        change_cells::operation_title(lang, &self.action, &self.about, &self.after)
+            .unwrap_or_else(|| action_title(lang, &self.action, is_own && may_be_enrolment))
+    }
+
+    fn outcome(&self) -> &str {
+        let is_read = EARLY_READS.iter().any(|permission| permission.rule().name == self.action);
+        if is_read && self.outcome == "requested" { "read" } else { &self.outcome }
+    }
+
+    fn is_change(&self) -> bool {
+        matches!(self.outcome(), "done" | "requested")
+            && !matches!(Permission::from_name(&self.action), Some(Permission::SignIn | Permission::SignOut))
+    }
+
+    /// Returns `true` if the record belongs under the action called `permission` in the filter.
+    fn is_of(&self, permission: &str) -> bool {
+        self.action == permission
+            || permission == Permission::PolicySet.rule().name
+                && change_cells::is_policy_change(&self.action, &self.about)
     }
 
     fn matches(&self, request: &PageRequest) -> bool {
         let query = &request.query;
         query.non_empty("user").is_none_or(|user| self.actor == user || self.checker.as_deref() == Some(user))
-            && query.non_empty("permission").is_none_or(|permission| self.action == permission)
-            && query.non_empty("outcome").is_none_or(|outcome| self.outcome == outcome)
+            && query.non_empty("permission").is_none_or(|permission| self.is_of(permission))
+            && (query.non_empty(ONLY_CHANGES).is_none() || self.is_change())
+            && query.non_empty("outcome").is_none_or(|outcome| self.outcome() == outcome)
             && query.non_empty("object").is_none_or(|object| {
                 self.about.iter().any(|about| about.contains(object)) || self.objects(request).contains(object)
             })
@@ -127,7 +151,9 @@ impl Record {
         if ["user.", "token.", "channel."].iter().any(|start| self.action.starts_with(start)) || request.wants_csv() {
             return self.about.join(" · ");
         }
-        let shown = self.about.iter().filter(|about| self.outcome == "refused" || !is_endpoint(about));
+        let is_named = |about: &str| !subjects::name(request, about).contains('`');
+        let shown =
+            self.about.iter().filter(|about| self.outcome == "refused" || !is_endpoint(about) || is_named(about));
         let names = shown.map(|about| match subjects::name(request, about) {
             // Two records may have one name.
             name if name != *about && about.parse::<AnyId>().is_ok() => format!("{name} ({about})"),
@@ -147,10 +173,11 @@ impl Record {
         all
     }
 
-    fn cells(self, request: &PageRequest) -> [Cell; 7] {
+    fn cells(self, console: &Console<'_>) -> [Cell; 7] {
+        let request = console.request;
         let lang = request.lang;
         let changes = self.changes(request);
-        let shown = changes.iter().take(CHANGES_MAX).map(|(change, declared)| {
+        let shown = changes.iter().map(|(change, declared)| {
             let cells = declared.clone().unwrap_or_else(|| change_cells::cells(lang, &self.action, change));
             let [name, before, after] = cells.map(|cell| cell.plain_text());
             let is_object = matches!(change.field.as_str(), "product_id" | "sp_id" | "caller" | "from" | "object");
@@ -159,13 +186,15 @@ impl Record {
                     true => subjects::name(request, &text).replace('`', ""),
                     false => text,
                 });
+            let after = recorded_value(console, &self.action, change).filter(|_| !request.wants_csv()).unwrap_or(after);
             match (before.is_empty(), after.is_empty()) {
                 (true, _) => format!("{name}: {after}"),
                 (false, true) => format!("{name}: {before} → {}", lang.t("无", "none")),
                 (false, false) => format!("{name}: {before} → {after}"),
             }
         });
-        let changes = shown.chain((changes.len() > CHANGES_MAX).then(|| "…".to_owned())).collect::<Vec<_>>();
+        let lines = shown.collect();
+        let outcome = Cell::status(lang, self.outcome());
         let title = Cell::text(self.title(lang));
         let objects = Cell::with_code(self.objects(request));
         [
@@ -178,9 +207,8 @@ impl Record {
             }),
             Cell::maybe(self.checker),
             title.caption(translated(lang, &self.reason.unwrap_or_default())),
-            objects.caption(changes.join("; ")),
-            Cell::status(lang, &self.outcome)
-                .caption(self.code.map(|code| refusal_text(lang, &code)).unwrap_or_default()),
+            objects.lines(lang, lines),
+            outcome.caption(self.code.map(|code| refusal_text(lang, &code)).unwrap_or_default()),
         ]
     }
 }
@@ -190,7 +218,19 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     // The records come from the API, which audits the read.
     let console = Console::open(&request, Permission::SpRead).await?;
     let (query, mut page) = (&request.query, PageBuilder::named(&request, AUDIT));
+    let tab = |label, value| Tab {
+        label,
+        count: None,
+        link: request.link(AUDIT, &[("page", ""), (ONLY_CHANGES, value)]),
+        is_current: query.get(ONLY_CHANGES).is_empty() == value.is_empty(),
+    };
+    page.tabs(vec![tab(console.t("全部记录", "All records"), ""), tab(console.t("只看变更", "Only changes"), "true")]);
     page.form(filter_form(&console));
+    if query.non_empty("since").zip(query.non_empty("until")).is_some_and(|(since, until)| is_later(since, until)) {
+        let text = console.t("截止日期不能早于起始日期。", "The last day cannot be before the first.");
+        let error = FormError::new("until", text, ErrorCode::InvalidValue.code());
+        return Ok(page.render_with(StatusCode::BAD_REQUEST, Some(error)));
+    }
 
     let (oldest, newest) = match period(&console) {
         Ok((oldest, newest)) => (oldest, query.get("upto").parse().unwrap_or(newest).min(newest)),
@@ -235,7 +275,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         console.t("对象与变更", "Object and changes"),
         console.t("结果", "Outcome"),
     ]);
-    let table = page.listing(table, found, |record| record.cells(console.request));
+    let table = page.listing(table, found, |record| record.cells(&console));
     page.table_or(table, console.t("没有符合条件的记录。", "No matching records."));
     if upto > oldest {
         page.hint(
@@ -257,6 +297,11 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     );
     page.list(vec![(Cell::with_code(proofs), Cell::default())]);
     Ok(page.render(None))
+}
+
+/// Returns `true` if the day or minute `since` begins after `until` has ended. Both sort as texts.
+fn is_later(since: &str, until: &str) -> bool {
+    since > until && !since.starts_with(until)
 }
 
 /// Returns the number of the last record before the requested period, and of the last one in it.
@@ -341,7 +386,9 @@ fn filter_form(console: &Console<'_>) -> Form {
     let mut users: Vec<_> = console.state.staff_users().map(|(name, _)| name.to_string()).collect();
     users.extend(request.query.non_empty("user").map(str::to_owned).filter(|user| !users.contains(user)));
     let users = users.into_iter().map(|name| (name.clone(), name)).collect();
+    let only_changes = request.query.non_empty(ONLY_CHANGES);
     let rules = Permission::ALL.iter().map(|permission| permission.rule());
+    let rules = rules.filter(|rule| only_changes.is_none() || rule.name.rsplit('.').next() != Some("read"));
     let permissions = rules.map(|rule| (rule.name.to_owned(), lang.t(rule.zh, rule.en).to_owned())).collect();
     let outcomes = ["done", "requested", "refused", "expired", "read"];
     let outcomes = outcomes.map(|name| (name.to_owned(), label(lang, name).to_owned())).into();
@@ -349,6 +396,7 @@ fn filter_form(console: &Console<'_>) -> Form {
     let day = |name, label| Field::day(name, label).value(request.query.get(name));
     let user_label = lang.t("经办人或复核人", "Actor or checker");
     Form::get(AUDIT)
+        .hidden(ONLY_CHANGES, only_changes)
         .field(day("since", lang.t("起始日期", "From")))
         .field(day("until", lang.t("截止日期", "To")))
         .field(select("user", user_label, users).or_text(user_label))

@@ -155,8 +155,7 @@ fn add_record(console: &Console<'_>, page: &mut PageBuilder<'_>, record: &Record
             [&change.before, &change.after].map(|text| agreements::value(console, &change.field, text));
         [agreements::name(console, &change.field), before, after]
     });
-    let headings = [lang.t("项目", "Item"), lang.t("变更前", "Before"), lang.t("变更后", "After")];
-    let table = Table::new(headings).side_by_side().with_rows(rows);
+    let table = Table::of_changes(lang, rows);
     if !table.is_empty() {
         page.table(table);
     }

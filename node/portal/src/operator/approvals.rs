@@ -1,6 +1,6 @@
 //! Queue of pending approval requests (maker-checker).
 
-use mpss_accounting::pages::approval::{changed_term, describe};
+use mpss_accounting::pages::approval::{changed_term, deadline, describe};
 use mpss_accounting::pages::days;
 use mpss_api::ApiProblem;
 use mpss_api::delegation::MISSING_PROVINCES;
@@ -8,20 +8,21 @@ use mpss_client::Request;
 use mpss_client::approvals::ApprovalResponse;
 use mpss_corporate::pages::staff::approval as corporate;
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::staff::Permission;
+use mpss_domain::staff::{Permission, Role};
 use mpss_domain::{ApprovalId, Money, State};
 use mpss_http::ErrorCode;
 use mpss_pages::approval::Description;
 use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
 use mpss_pages::console::{Console, selected_ids};
 use mpss_pages::labelled;
-use mpss_pages::labels::label;
+use mpss_pages::labels::{any_role, label};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{PENDING_APPROVALS, WORK_ORDERS};
-use mpss_values::{ApprovalStatus, ProvinceId};
+use mpss_values::{ApprovalStatus, ProvinceId, Timestamp};
 use serde::de::IgnoredAny;
 use serde_json::json;
 
+use super::approval_orders::{self, OrderFacts};
 use crate::change_cells;
 
 /// Maximum size of a page of the queue, in bytes.
@@ -60,11 +61,15 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     };
     let mut page = PageBuilder::new(request, request.t("待复核", "Pending approvals"), PENDING_APPROVALS);
     if let Some(approval) = decided {
-        let status = label(
-            request.lang,
-            if approval.status == ApprovalStatus::Done { "approved" } else { approval.status.name() },
-        );
-        page.status(format!("{status} · {} · {}", title(request, &approval), about(&approval)));
+        let status = match approval.status {
+            ApprovalStatus::Done => label(request.lang, "approved"),
+            ApprovalStatus::Rejected if approval.checker.as_ref() == Some(&approval.maker) => {
+                request.t("已撤回", "Withdrawn")
+            }
+            _ => label(request.lang, approval.status.name()),
+        };
+        let parts = [status.to_owned(), title(request, &approval).to_owned()];
+        page.status(parts.into_iter().chain(subject_names(request, &approval)).collect::<Vec<_>>().join(" · "));
         if let Some(code) = approval.approver_code {
             page.figures(vec![(request.t("激活码", "Activation code"), Cell::text(code))]);
             page.hint(request.t(
@@ -73,13 +78,24 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
             ));
         }
     }
+    if let [approval] = approvals.as_slice()
+        && request.query.get("id") == approval.approval_id.to_string()
+        && is_own(request, approval)
+    {
+        let checkers = checkers(request, approval);
+        page.status(request.t(
+            format!("已提交，通过复核后生效。复核人：{checkers}。"),
+            format!("Submitted. It takes effect on approval. Checker: {checkers}."),
+        ));
+    }
     page.missing_provinces(&missing);
     if approvals.is_empty() {
         page.empty_state(request.t("暂无待您复核的事项。", "Nothing is awaiting your approval."));
     }
     let console = Console::open(request, Permission::AccountingRead).await.ok();
-    for approval in &approvals {
-        page.card(&approval.approval_id, |page| add_request(request, console.as_ref(), page, approval));
+    let orders = Box::pin(approval_orders::read(request, &approvals)).await;
+    for (approval, order) in approvals.iter().zip(orders) {
+        page.card(&approval.approval_id, |page| add_request(console.as_ref(), page, approval, order));
     }
     // The form carries the ids, so that requests made after rendering are not approved.
     let (ids, amounts): (Vec<_>, Vec<[Money; 2]>) = approvals
@@ -110,6 +126,13 @@ fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
     if let Some(title) = corporate::repair_title(request.lang, approval) {
         return title;
     }
+    let specific = request.read_local(Permission::ApprovalRead, |state| {
+        let case = state.approval_request(approval.approval_id.value())?.case(state);
+        change_cells::operation_title(request.lang, &approval.permission, &case.about, &case.after)
+    });
+    if let Some(title) = specific {
+        return title;
+    }
     Permission::from_name(&approval.permission)
         .map_or(&approval.permission, |permission| request.t(permission.rule().zh, permission.rule().en))
 }
@@ -133,6 +156,53 @@ fn about(approval: &ApprovalResponse) -> String {
         )
     );
     approval.about.get(usize::from(is_recovery)..).unwrap_or_default().join(" · ")
+}
+
+/// Returns the names of what a request is about, without those that its title implies.
+fn subject_names(request: &PageRequest, approval: &ApprovalResponse) -> Vec<String> {
+    // A name that a person chose could be mistaken for another kind of object.
+    let is_chosen = ["user.", "token.", "channel."].iter().any(|start| approval.permission.starts_with(start));
+    let name = |part: &str| match part {
+        _ if is_chosen || part.contains(' ') => part.to_owned(),
+        "policy-file" | "blocklist" | "chart-of-accounts" => String::new(),
+        _ => mpss_pages::subjects::name(request, part).replace('`', ""),
+    };
+    let mut names: Vec<_> = about(approval).split(" · ").map(name).filter(|name| !name.is_empty()).collect();
+    names.dedup();
+    names
+}
+
+/// Returns the maker's name, and the maker's province unless that is the request's.
+fn maker(approval: &ApprovalResponse) -> (&str, Option<&str>) {
+    approval.maker.split_once('@').map_or((approval.maker.as_str(), None), |(name, province)| (name, Some(province)))
+}
+
+/// Returns `true` if the signed-in user has made the request.
+fn is_own(request: &PageRequest, approval: &ApprovalResponse) -> bool {
+    let (name, delegating) = maker(approval);
+    let province = delegating.map_or_else(|| approval.approval_id.value().province(), |code| code.parse().ok());
+    request.staff_name() == Some(name) && province == Some(request.portal.province())
+}
+
+/// Says who can approve a request.
+fn checkers(request: &PageRequest, approval: &ApprovalResponse) -> String {
+    let is_approver = |role: &Role| approval.approvers.iter().any(|approver| approver.name() == role.name());
+    let roles: Vec<_> = Role::ALL.into_iter().filter(is_approver).collect();
+    let names = any_role(request.lang, &roles);
+    let (Some(delegating), Some(province)) = (maker(approval).1, approval.approval_id.value().province()) else {
+        return names;
+    };
+    // The maker's colleagues cannot approve a request in another province.
+    let province = request.province_name(&province.to_string());
+    let is_platform = delegating.parse().is_ok_and(mpss_domain::ProvinceId::is_national);
+    if roles.contains(&Role::Service2) && !is_platform {
+        request.t(
+            format!("{province}的{names}（该省二线客服由全国平台承担时，由全国平台复核）"),
+            format!("{names}, of {province} or of the national platform if that is its second line"),
+        )
+    } else {
+        request.t(format!("{province}的{names}"), format!("{names}, of {province}"))
+    }
 }
 
 /// Returns the label of a ledger account for a user who may not read accounting data.
@@ -203,14 +273,16 @@ fn describe_province(request: &PageRequest, approval: &ApprovalResponse) -> Opti
 /// Adds one approval request: its changes, postings and SMS messages, and the decision forms. There is a `console` if
 /// the user may read accounting data.
 fn add_request(
-    request: &PageRequest,
     console: Option<&Console<'_>>,
     page: &mut PageBuilder<'_>,
     approval: &ApprovalResponse,
+    order: Option<OrderFacts>,
 ) {
+    let request = page.request;
     page.heading(title(request, approval));
     let plain = || {
-        let named = describe_merchant(request, approval);
+        let named =
+            order.map(|order| order.describe(request, approval)).or_else(|| describe_merchant(request, approval));
         named.unwrap_or_else(|| Description { subject: Cell::text(about(approval)), ..Description::default() })
     };
     let complete = corporate::describe(request, approval)
@@ -225,7 +297,14 @@ fn add_request(
     let province = approval.approval_id.value().province();
     let province = province.filter(|province| *province != request.portal.province());
     let work_order = approval.work_order_id.as_ref().map(|id| Cell::text(id).link(format!("{WORK_ORDERS}/{id}")));
-    let maker = if approval.maker == "node" { request.t("系统自动发起", "The system") } else { &approval.maker };
+    let maker = match maker(approval) {
+        ("node", None) => request.t("系统自动发起", "The system").to_owned(),
+        (name, None) => name.to_owned(),
+        (name, Some(code)) => {
+            let province = request.province_name(code);
+            request.t(format!("{name}（{province}）"), format!("{name} ({province})"))
+        }
+    };
     let mut facts = vec![
         (request.t("所在省", "Province"), Cell::maybe(province.map(|code| request.province_name(&code.to_string())))),
         (request.t("工单", "Work order"), work_order.unwrap_or_default()),
@@ -244,9 +323,11 @@ fn add_request(
         facts.push((side, Cell::yuan(posting.amount.0.abs()).caption(account)));
     }
     facts.extend(approval.sms.iter().map(|text| (request.t("短信", "SMS"), Cell::text(text))));
-    facts.extend(
-        approval.expires_at.iter().map(|at| (request.t("有效期至（北京时间）", "Expires (UTC+8)"), Cell::time(at))),
-    );
+    facts.push((request.t("复核人", "Checker"), Cell::text(checkers(request, approval))));
+    let lapse = request.t("北京时间，逾期未复核则申请作废", "China time. The request lapses after that");
+    let first_day = console.and_then(|console| deadline(console, approval)).map(Timestamp::from);
+    let expiry = approval.expires_at.map(|at| first_day.map_or(at, |start| start.min(at)));
+    facts.extend(expiry.map(|at| (request.t("复核截止", "Decide by"), Cell::time(at).caption(lapse))));
     facts.push((request.t("申请编号", "Approval ID"), Cell::text(&approval.approval_id)));
     if approval.permission == Permission::IncidentRefund.rule().name {
         let link = Cell::text(request.t("查看每笔订单及其结果", "See each order and its result"));
@@ -263,31 +344,33 @@ fn add_request(
     changes.retain(|(change, _)| !covered.contains(&change.field.as_str()));
     changes.retain(|(change, _)| !change_cells::is_technical(&approval.permission, change));
     if !changes.is_empty() {
-        let headings = [request.t("项目", "Item"), request.t("变更前", "Current"), request.t("变更后", "Proposed")];
-        let mut table = Table::new(headings).side_by_side();
-        let console = console.filter(|_| approval.permission == Permission::AgreementSet.rule().name);
-        for (change, declared) in changes {
-            table.row(declared.unwrap_or_else(|| match console {
+        let is_agreement = approval.permission == Permission::AgreementSet.rule().name;
+        let rows = changes.into_iter().map(|(change, declared)| {
+            let [name, before, after] = declared.unwrap_or_else(|| match console.filter(|_| is_agreement) {
                 Some(console) => changed_term(console, approval, &change),
                 None => change_cells::cells(request.lang, &approval.permission, &change),
-            }));
-        }
-        page.table(table);
+            });
+            // The first day of the old terms does not change.
+            [name, if is_agreement && change.field == "valid_from" { Cell::default() } else { before }, after]
+        });
+        page.table(Table::of_changes(request.lang, rows));
     }
 
     let action = format!("{PENDING_APPROVALS}/{}", approval.approval_id);
     if let Some(code) = &approval.refusal {
         // The general message also mentions uploaded files, which concern only settlements.
-        let is_own = code == "decided_by_maker" && approval.permission != Permission::SettlementCreate.rule().name;
         let own = request
             .t("发起人不能复核自己的操作，请由他人复核。", "You made this request, so another user must approve it.");
-        page.refusal(code, is_own.then_some(own));
+        page.refusal(code, (code == "decided_by_maker" && is_own(request, approval)).then_some(own));
     }
     page.button_row(|page| {
         if approval.refusal.is_none() {
             page.form(Form::post(&action).approving(request.t("通过", "Approve")));
         }
-        if approval.refusal.as_deref() != Some("not_permitted") {
+        if is_own(request, approval) {
+            let effect = request.t("撤回后本申请作废，可重新提交。", "The request ends. You can submit a new one.");
+            page.form(Form::post(&action).confirm(request.t("撤回", "Withdraw"), effect));
+        } else if approval.refusal.as_deref() != Some("not_permitted") {
             page.form(Form::rejection(request.lang, &action));
         }
     });

@@ -5,6 +5,7 @@ use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
 use mpss_pages::routes::{ENROL, PENDING_APPROVALS, SIGN_IN};
 
+mod approval_orders;
 mod approvals;
 mod enrol;
 pub(crate) mod sign_in;

@@ -14,7 +14,7 @@ use mpss_pages::routes::{INCIDENTS, ORDERS};
 use mpss_support::order_list::{FILTERS, causes};
 use mpss_values::{Channel, OrderListStatus};
 
-use super::SP_ORDERS;
+use super::{SP_ORDERS, who_opens_orders};
 
 /// The causes that the filter offers besides the reasons for a reversal and those on the page.
 const COMMON_CAUSES: &str = "insufficient_funds wrong_password password_locked per_payment_limit_exceeded \
@@ -284,6 +284,9 @@ impl View<'_> {
                 text += &format!("{}{}", t("，合计 ", ". Total: "), yuan(total.amount));
             }
             page.paragraph(&text);
+        }
+        if !request.can(Permission::OrderRead) {
+            page.hint(&who_opens_orders(*lang));
         }
         let may_refund = self.is_staff() && request.can(Permission::IncidentRefund);
         let is_selectable = may_refund && list.rows.iter().any(|row| row.refundable.is_some());

@@ -3,7 +3,9 @@
 use std::ops::RangeInclusive;
 
 use mpss_domain::BusinessDay;
-use mpss_domain::staff::Permission;
+use mpss_domain::staff::{Permission, Role};
+use mpss_pages::labels::any_role;
+use mpss_pages::lang::Lang;
 use mpss_pages::page::Page;
 use mpss_pages::request::PageRequest;
 use mpss_pages::routes::ORDERS;
@@ -36,4 +38,14 @@ pub(crate) fn figure_link(
 ) -> Option<String> {
     let [from, to] = [days.start(), days.end()].map(ToString::to_string);
     link(request, &[&[("status", status.name()), ("from", from.as_str()), ("to", to.as_str())], filters].concat())
+}
+
+/// Names the roles that can open an order, for a user who can only list them.
+pub(crate) fn who_opens_orders(lang: Lang) -> String {
+    let staff: Vec<_> = Permission::OrderRead.rule().makers.iter().copied().filter(|role| *role != Role::Sp).collect();
+    let roles = any_role(lang, &staff);
+    lang.t(
+        format!("订单详情含买家信息，须由{roles}查看。"),
+        format!("An order's page has the buyer's data, so only these roles can open it: {roles}."),
+    )
 }

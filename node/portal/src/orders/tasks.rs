@@ -1,33 +1,64 @@
 //! The tasks on an order.
 
+use mpss_api::ApiProblem;
 use mpss_client::OrderResponse;
-use mpss_domain::staff::Permission;
+use mpss_domain::Money;
 use mpss_pages::builder::{Cell, PageBuilder};
+use mpss_pages::layout::{self, FormError};
 use mpss_pages::task::input::{choice, text, yuan};
 use mpss_pages::task::{Options, Scope, Task};
 use mpss_values::{OrderStatus, ShipmentStatus};
+use serde::Deserialize;
 
-/// Describes the order, unless another province has it or it is evicted.
+fn unit_price(order: &OrderResponse) -> Money {
+    Money::fen(order.amount.0.as_fen() / i64::from(order.quantity.max(1)))
+}
+
+/// Describes the order, unless its province does not respond.
 fn add_order(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
+    let Ok(order) = OrderResponse::deserialize(scope.record) else { return };
     let request = scope.request;
-    let id = scope.link.get("id");
-    let details = request.read_local(Permission::OrderRead, |state| {
-        let order = state.order(id.parse().ok()?).filter(|order| request.own_sp().is_none_or(|own| own == order.sp))?;
-        Some([
-            (request.t("商品", "Product"), Cell::text(&state.terms_of(order)?.title)),
-            (request.t("买家", "Buyer"), Cell::text(order.msisdn.masked())),
-            (request.t("订单金额", "Amount of the order"), Cell::yuan(order.amount)),
-            (request.t("已退款", "Refunded"), Cell::yuan_if_any(order.refunded)),
-        ])
-    });
-    if let Some(details) = details {
-        page.facts(details.into());
-    }
+    let units = (order.quantity > 1).then(|| format!("{} × {}", layout::yuan(unit_price(&order)), order.quantity));
+    let merchant = request.own_sp().is_none().then_some(&order.product.sp_name);
+    page.facts(vec![
+        (request.t("商品", "Product"), Cell::text(&order.product.title)),
+        (request.t("商户", "Merchant"), Cell::maybe(merchant)),
+        (request.t("买家", "Buyer"), Cell::text(&order.msisdn)),
+        (request.t("订单金额", "Amount of the order"), Cell::yuan(order.amount).caption(units.unwrap_or_default())),
+        (request.t("已退款", "Refunded"), Cell::yuan_if_any(order.refunded)),
+        (request.t("退款处理中", "Being refunded"), Cell::yuan_if_any(order.refund_pending)),
+    ]);
+}
+
+/// Says which amounts can be refunded, if the API has refused the amount.
+fn explain_amount(scope: &Scope<'_>, problem: &ApiProblem) -> Option<FormError> {
+    let order = OrderResponse::deserialize(scope.record).ok()?;
+    let price = layout::yuan(unit_price(&order));
+    let left = layout::yuan(order.refundable()?);
+    let (zh, en) = match problem.code.as_str() {
+        "refund_exceeds_paid" => (format!("最多可退 {left}。"), format!("You can refund at most {left}.")),
+        "whole_units_only" if order.quantity == 1 => {
+            (format!("该订单只能全额退款，即 {left}。"), format!("This order can only be refunded in full: {left}."))
+        }
+        "whole_units_only" => (
+            format!("只能按整张退款：每张 {price}，最多可退 {left}。"),
+            format!("Refund whole units only: {price} each, and at most {left}."),
+        ),
+        "ticket_used" => (
+            format!("已使用的票不能退款。只能退未使用的票，每张 {price}。"),
+            format!("A used ticket cannot be refunded. Refund only the unused ones, at {price} each."),
+        ),
+        _ => return None,
+    };
+    Some(FormError::new("amount", &scope.lang.t(zh, en), &problem.code))
 }
 
 pub(crate) fn tasks() -> Vec<Task> {
     let task = |operation, zh: &str, en: &str| {
-        Task::new(operation, zh, en).subject(text("id", "订单号", "Order number")).preface(add_order)
+        Task::new(operation, zh, en)
+            .subject(text("id", "订单号", "Order number"))
+            .reads("/v1/orders/{id}")
+            .preface(add_order)
     };
     let results = [
         ("accepted", "已交付，交易成功", "Delivered: complete the order"),
@@ -39,6 +70,7 @@ pub(crate) fn tasks() -> Vec<Task> {
                 "款项将退回买家的付款账户，退款后无法撤销。",
                 "The money goes back to the account that paid. A refund cannot be undone.",
             )
+            .explains(explain_amount)
             .done("退款已受理，结果见订单进度。", "The refund is accepted. The timeline shows its result.")
             .inputs([
                 yuan("amount", "退款金额", "Refund amount")

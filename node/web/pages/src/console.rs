@@ -120,7 +120,11 @@ impl<'a> Console<'a> {
             return;
         };
         if self.is_maker(&row.maker.to_string()) {
-            page.note(self.t("该事项由您提交，须由他人复核。", "You submitted this, so another user must approve it."));
+            let roles = crate::labels::any_role(self.lang, &row.approvers);
+            page.note(&self.lang.t(
+                format!("已提交，等待{roles}复核。"),
+                format!("You submitted this, so another user must approve it ({roles})."),
+            ));
         }
         let label = self.t("查看复核申请", "Open the approval request");
         page.links(vec![Cell::text(label).link(format!("{PENDING_APPROVALS}?id={}", row.id))]);

@@ -54,6 +54,17 @@ pub fn province_name(lang: Lang, province: ProvinceId) -> &'static str {
     }
 }
 
+/// Returns the names of `roles` as alternatives.
+pub fn any_role(lang: Lang, roles: &[Role]) -> String {
+    let names: Vec<_> = roles.iter().map(|role| role_name(lang, *role)).collect();
+    match names.split_last() {
+        Some((last, others)) if !others.is_empty() => {
+            format!("{}{}{last}", others.join(lang.t("、", "; ")), lang.t("或", " or "))
+        }
+        _ => names.concat(),
+    }
+}
+
 /// Returns the display name of a staff role.
 pub fn role_name(lang: Lang, role: Role) -> &'static str {
     let (zh, en) = match role {

@@ -43,7 +43,7 @@ const fn everyday_tasks(role: Role) -> &'static [(&'static str, &'static str, &'
         Role::Operator => &[
             (ALARMS, "处理告警", "Handle alarms"),
             (CLUSTER, "维护或更换节点", "Maintain or replace a node"),
-            (ORDERS, "查找订单", "Find orders"),
+            (ORDERS, "查看订单列表", "See the list of orders"),
             (POLICIES, "修改限额与策略", "Change limits and policies"),
             (MERCHANTS, "查找商户", "Find a merchant"),
             (NUMBER_PLAN, "更新号段表", "Update the number plan"),

@@ -11,7 +11,7 @@ use mpss_domain::accounting::settlement::Settlement;
 use mpss_domain::command::{CancelDraw, CancelPayouts, ImportFile, InstructPayouts, ReleasePayouts, ReturnReceipt};
 use mpss_domain::compliance::blocklist::Flow;
 use mpss_domain::staff::Permission;
-use mpss_domain::{Command, Money, SpId};
+use mpss_domain::{BusinessDay, Command, LogTime, Money, SpId};
 use mpss_pages::approval::Description;
 use mpss_pages::builder::{Cell, Table};
 use mpss_pages::console::Console;
@@ -19,6 +19,12 @@ use mpss_pages::routes::{ADJUSTMENTS, AGREEMENTS, CASH};
 use mpss_values::Yuan;
 
 use super::{adjustment, agreements, cash, days, payouts, statement};
+
+/// Returns the time from which a request can no longer be approved because its fees would already apply.
+pub fn deadline(console: &Console<'_>, approval: &ApprovalResponse) -> Option<LogTime> {
+    let command = console.state.approval_request(approval.approval_id.value())?.command()?;
+    if let Command::SetFeePlan(plan) = command { Some(plan.valid_from.start()) } else { None }
+}
 
 /// Returns `None` for a request that is not about accounting, or whose subject no longer exists.
 pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<Description> {
@@ -33,9 +39,25 @@ pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<De
         about(console.party_at(AGREEMENTS, party).caption(id))
     };
     let titled = |zh: &'static str, en: &'static str| about(Cell::text(console.t(zh, en)));
+    // The first day of the terms in force is no term that changes.
+    let dated = |party: &Counterparty, day: BusinessDay| {
+        let remark =
+            if day < console.today() { console.t("追溯适用于以往日期", "Also for past days") } else { "" };
+        let facts = vec![(console.t("生效日期", "Valid from"), Cell::day(day).caption(remark))];
+        Description { facts, covered: &["valid_from"], ..named(party) }
+    };
     Some(match command {
-        Command::SetAgreement(agreement) => named(&agreement.counterparty),
-        Command::SetFeePlan(plan) => named(&Counterparty::Sp(plan.sp)),
+        Command::SetAgreement(agreement) => {
+            let party = &agreement.counterparty;
+            let mut description = dated(party, agreement.valid_from);
+            if !party.is_custody() {
+                let payment =
+                    agreements::next_payment(console, &agreement.settle, agreement.valid_from.max(console.today()));
+                description.facts.push((console.t("生效后的结算安排", "Settlement from then"), payment));
+            }
+            description
+        }
+        Command::SetFeePlan(plan) => dated(&Counterparty::Sp(plan.sp), plan.valid_from),
         Command::SetPayoutAccount(account) => named(&account.counterparty),
         Command::SetAccountingPolicy(_) => titled("账务策略", "Accounting policy"),
         Command::SetChart(_) => titled("会计科目表", "Chart of accounts"),
@@ -77,6 +99,33 @@ pub fn changed_term(console: &Console<'_>, approval: &ApprovalResponse, change: 
         _ => agreements::name(console, field),
     };
     [name, agreements::value(console, field, before), agreements::value(console, field, after)]
+}
+
+/// Returns the new value of a change in an audit record, with names for its ledger accounts, allocations and
+/// counterparties; `None` if the field has none.
+pub fn recorded_value(console: &Console<'_>, action: &str, change: &ApprovalChange) -> Option<String> {
+    let party = |word: &str| Some(console.party(&word.parse().ok()?));
+    let each = |position: usize, name: &dyn Fn(&str) -> Option<String>| {
+        let items: Vec<_> = change.after.split(", ").map(|item| with_name(item, position, name)).collect();
+        items.join(console.t("、", ", "))
+    };
+    Some(match (Permission::from_name(action)?, change.field.as_str()) {
+        (Permission::CashApply, "allocations" | "undone") => {
+            each(0, &|word| Some(cash::label(console, &word.parse().ok()?)))
+        }
+        (Permission::CashApply, "statement_entry") => with_name(&change.after, 0, &party),
+        (Permission::JournalPost, "lines") => each(0, &|word| Some(days::account(console, word))),
+        (Permission::PayoutResume, "lost_payouts") => each(1, &party),
+        _ => return None,
+    })
+}
+
+/// Replaces the word at `position` of `text` with its name, if it has one.
+fn with_name(text: &str, position: usize, name: &dyn Fn(&str) -> Option<String>) -> String {
+    let named = |(index, word): (usize, &str)| {
+        (index == position).then(|| name(word)).flatten().unwrap_or_else(|| word.to_owned())
+    };
+    text.split(' ').enumerate().map(named).collect::<Vec<_>>().join(" ")
 }
 
 /// Describes the adjustment or settlement that awaits this approval.
@@ -311,5 +360,17 @@ fn release(console: &Console<'_>, command: &ReleasePayouts) -> Description {
         facts: vec![(console.t("无对账单的日期", "Days without a statement"), Cell::text(waived.join(", ")))],
         tables: vec![(console.t("拟从应付款中扣除的丢失出款", "Lost payouts to deduct"), table)],
         covered: &["days_without_statement", "lost_payouts"],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recorded_line_gets_a_name_only_at_its_position() {
+        let name = |word: &str| (word == "custody").then(|| "Custody bank".to_owned());
+        assert_eq!(with_name("custody 5.00 custody", 0, &name), "Custody bank 5.00 custody");
+        assert_eq!(with_name("other 5.00", 0, &name), "other 5.00");
     }
 }

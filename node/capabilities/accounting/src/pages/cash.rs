@@ -85,7 +85,7 @@ fn request_body(form: &Fields) -> Value {
     json!({ "allocations": allocations, "undo": undo, "version": version, "note": form.get("note") })
 }
 
-fn label(console: &Console<'_>, target: &CashTarget) -> String {
+pub(super) fn label(console: &Console<'_>, target: &CashTarget) -> String {
     match target {
         CashTarget::Settlement(id) => format!("{} {id}", console.t("结算单", "Settlement")),
         CashTarget::Payout(reference) => format!("{} {reference:016}", console.t("出款", "Payout")),

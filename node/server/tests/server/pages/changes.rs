@@ -18,6 +18,21 @@ async fn audit_log_has_a_change_of_the_policy_in_the_words_of_its_form() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn accounting_keys_are_confirmed_and_found_as_a_change_of_the_policy() {
+    let (site, _) = site().await;
+    site.staff_user("cai").await.edit("/tasks/set_policy_calendar", &[("accounting.holidays", "2027-10-01")]).await;
+    let mut checker = site.staff_user("jin").await;
+    let decided = checker.approve(&site.pending_requests()[0]).await;
+    checker.assert_contains(&decided.location, &[" · Set a policy<"]).await;
+    let mut auditor = site.staff_user("shen").await;
+    auditor.assert_contains("/audit?permission=policy.set&outcome=done", &["2027-10-01", "1–1 of 1"]).await;
+    auditor.assert_contains("/audit?user=shen&permission=audit.read", &["1–"]).await;
+    auditor.assert_contains("/audit?user=shen&permission=audit.read&changes=true", &["No matching records"]).await;
+    auditor.assert_contains("/audit?user=jin&changes=true", &["2027-10-01"]).await;
+    auditor.get("/audit?since=2027-01-02&until=2027-01-01").await.assert_error(400, "invalid_value");
+}
+
+#[tokio::test(start_paused = true)]
 async fn suspension_is_explained_on_the_merchants_page_and_found_by_time() {
     let (site, sp) = site().await;
     site.staff_user("hua").await.submit("/merchants", "/tasks/suspend_sp", &[("id", &sp.to_string())]).await;

@@ -126,6 +126,44 @@ async fn incident_of_500_pasted_orders_is_refunded_after_one_approval() {
     site.staff_user("cai").await.get(INCIDENTS).await.assert_error(404, "not_found");
 }
 
+#[tokio::test(start_paused = true)]
+async fn partial_refund_names_its_limit_its_order_and_its_checker() {
+    let (site, sp) = site().await;
+    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let order = buy(&mut buyer, product, true).await;
+    let form = format!("/tasks/refund_order?id={order}");
+    let mut agent = site.staff_user("mei").await;
+    agent.assert_contains(&form, &["Amount of the order", &local(1).masked()]).await;
+    let refused = agent.edit(&form, &[("amount", "2"), ("reason", "late")]).await;
+    assert!(refused.text.contains("at most ¥1.00") && refused.text.contains("aria-invalid"), "{}", refused.text);
+    assert!(!refused.text.contains(&local(1).to_string()), "{}", refused.text);
+
+    let made = agent.edit(&form, &[("amount", "0.4"), ("reason", "late")]).await;
+    let own = agent.assert_contains(&made.location, &["Submitted.", "Checker: Customer service, tier 2"]).await;
+    assert!(own.contains(">Withdraw<") && !own.contains(">Reject<"), "{own}");
+    let parts = [&format!("href=\"/operator/orders/{order}\""), "¥1.00", "¥0.40", "Partial refund", "Decide by"];
+    let card = site.staff_user("chen").await.assert_contains(&made.location, &parts).await;
+    assert!(!card.contains(">Before<") && !card.contains("Submitted."), "{card}");
+
+    let decision = format!("/operator/approvals/{}", site.pending_requests()[0]);
+    let withdrawn = agent.submit(&made.location, &decision, &[]).await;
+    agent.assert_contains(&withdrawn.location, &["Withdrawn · Refund an order"]).await;
+    assert!(site.pending_requests().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn operator_is_told_who_opens_orders_and_sees_no_buyer() {
+    let (site, sp) = site().await;
+    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let order = buy(&mut buyer, product, true).await;
+    let mut operator = site.staff_user("wei").await;
+    let search = format!("{}?for={order}", mpss_pages::routes::SEARCH);
+    let found = operator.assert_contains(&search, &["only these roles can open it"]).await;
+    let (link, _) = link_with(&found, &["/operator/orders?q="]);
+    let list = operator.assert_contains(&link, &["only these roles can open it", "¥1.00"]).await;
+    assert!(!list.contains(&local(1).masked()), "{list}");
+}
+
 /// Returns the target of the first link of `page` that contains all of `parts`, and the link's text.
 fn link_with(page: &str, parts: &[&str]) -> (String, String) {
     let mut links = page.split(" href=\"").filter_map(|rest| rest.split("</a>").next()?.split_once('"'));

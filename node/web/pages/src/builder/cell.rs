@@ -9,6 +9,9 @@ use crate::labels::{Tone, label};
 use crate::lang::Lang;
 use crate::layout::{china_time, yuan};
 
+/// Number of lines of a caption that are visible at first.
+const LINES_SHOWN: usize = 5;
+
 /// A formatted value.
 #[derive(Debug, Clone, Default, Template)]
 #[template(path = "console/cell.html")]
@@ -17,6 +20,10 @@ pub struct Cell {
     link: Option<String>,
     /// Small text below the value.
     caption: String,
+    /// The lines of the caption, if it is a list.
+    lines: Vec<String>,
+    /// The label that reveals the lines after [`LINES_SHOWN`].
+    more: String,
     badge: Option<Tone>,
     /// Aligned to the right.
     is_number: bool,
@@ -129,6 +136,18 @@ impl Cell {
     /// Adds small text below the value.
     pub fn caption(self, caption: impl ToString) -> Self {
         Self { caption: caption.to_string(), ..self }
+    }
+
+    /// Adds small lines below the value. The user expands a long list to see its end.
+    pub fn lines(self, lang: Lang, lines: Vec<String>) -> Self {
+        let rest = lines.len().saturating_sub(LINES_SHOWN);
+        let more = lang.t(format!("展开其余 {rest} 项"), format!("Show {rest} more"));
+        Self { caption: lines.join("; "), lines, more, ..self }
+    }
+
+    /// Returns the lines that are visible at first, and the others.
+    fn split_lines(&self) -> (&[String], &[String]) {
+        self.lines.split_at(self.lines.len().min(LINES_SHOWN))
     }
 
     /// Highlights the value if `is_highlighted`.

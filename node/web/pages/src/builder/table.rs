@@ -84,6 +84,19 @@ impl Table {
         Self { headings: headings.into_iter().map(Into::into).collect(), ..Self::default() }
     }
 
+    /// Creates a table of changes, each with its name, its old value and its new value. If none has an old value, that
+    /// column is left out.
+    pub fn of_changes(lang: Lang, changes: impl IntoIterator<Item = [Cell; 3]>) -> Self {
+        let changes: Vec<_> = changes.into_iter().collect();
+        let table = if changes.iter().all(|[_, before, _]| before.is_empty()) {
+            let rows = changes.into_iter().map(|[name, _, after]| [name, after]);
+            Self::new(lang.t(["项目", "内容"], ["Item", "Value"])).with_rows(rows)
+        } else {
+            Self::new(lang.t(["项目", "变更前", "变更后"], ["Item", "Before", "After"])).with_rows(changes)
+        };
+        table.side_by_side()
+    }
+
     /// Makes this the list of the page at `path`, and adds the rows that the request selects by `sort`, `page` and
     /// `format`. `row` is called for every item only if the list is sorted or exported.
     pub(super) fn listing<T, R: IntoIterator<Item = Cell>>(

@@ -35,10 +35,9 @@ use input::Input;
 use operation::Operation;
 pub use options::Options;
 pub use page::pages;
-pub use submission::{File, Submission};
+pub use submission::Submission;
 
-/// The path below which each task has its page.
-pub const TASKS: &str = "/tasks";
+pub use crate::upload::File;
 
 /// A text in Chinese and in English.
 #[derive(Clone, Default)]
@@ -65,11 +64,13 @@ pub struct Scope<'a> {
     pub link: &'a Fields,
     /// The values in force; null if there are none.
     pub current: &'a Value,
+    /// The record that the task [reads](Task::reads); null if it is not available.
+    pub record: &'a Value,
 }
 
 impl<'a> Scope<'a> {
     fn new(request: &'a PageRequest, link: &'a Fields, current: &'a Value) -> Self {
-        Self { request, lang: request.lang, link, current }
+        Self { request, lang: request.lang, link, current, record: &Value::Null }
     }
 }
 
@@ -80,10 +81,12 @@ enum Source {
     State(Permission, Box<StateValues>),
 }
 
+type Replaced = fn(&Scope<'_>) -> Option<String>;
 type Reshape = fn(Value) -> Value;
 type StateValues = dyn Fn(&State, &Fields) -> Option<Value> + Send + Sync;
 type Preface = dyn Fn(&mut PageBuilder<'_>, &Scope<'_>) + Send + Sync;
 type Finish = dyn Fn(&mut Value, &Scope<'_>) -> Result<(), FormError> + Send + Sync;
+type Explanation = fn(&Scope<'_>, &ApiProblem) -> Option<FormError>;
 type Sender = dyn for<'a> Fn(&'a PageRequest, Submission) -> BoxFuture<'a, Result<Value, ApiProblem>> + Send + Sync;
 type RefusalPage = for<'a> fn(&'a PageRequest, &'a str, &'a ApiProblem) -> BoxFuture<'a, Option<Response>>;
 
@@ -102,11 +105,14 @@ pub struct Task {
     subjects: Vec<Input>,
     inputs: Vec<Input>,
     source: Option<Source>,
+    record_path: Option<&'static str>,
+    explanation: Option<Explanation>,
     omitted: Vec<&'static str>,
     /// The conversions to the form's shape and to the API's.
     shapes: Option<[Reshape; 2]>,
     keeps_version: bool,
     replaces_nothing: bool,
+    replaced: Option<Replaced>,
     is_repeated: bool,
     preface: Option<Box<Preface>>,
     finish: Option<Box<Finish>>,
@@ -189,9 +195,25 @@ impl Task {
         Self { source: Some(Source::State(permission, Box::new(values))), ..self }
     }
 
+    /// Gives the scope the response to a GET of `path`, which may name subjects in braces. The form works without it.
+    pub fn reads(self, path: &'static str) -> Self {
+        Self { record_path: Some(path), ..self }
+    }
+
+    /// Shows a refusal of the API as the error that `explanation` returns, if any.
+    pub fn explains(self, explanation: Explanation) -> Self {
+        Self { explanation: Some(explanation), ..self }
+    }
+
     /// States that a PUT or PATCH has no values in force to start from, for example because they are secret.
     pub fn replaces_nothing(self) -> Self {
         Self { replaces_nothing: true, ..self }
+    }
+
+    /// Starts with an empty form, which is refused once if the `replaced` value changes while it is open. The page does
+    /// not reveal that text, so the preface should describe the value.
+    pub fn replaces(self, replaced: Replaced) -> Self {
+        Self { replaced: Some(replaced), ..self.replaces_nothing() }
     }
 
     /// Leaves these values in force out of the request.

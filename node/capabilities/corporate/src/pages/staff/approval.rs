@@ -68,11 +68,10 @@ pub fn describe(request: &PageRequest, approval: &ApprovalResponse) -> Option<De
         }
         None => Cell::text(approval.about.join(" · ")),
     };
-    let headings = lang.t(["项目", "变更前", "变更后"], ["Item", "Current", "Proposed"]);
     let rows = one_member(lang, &state, &approval.changes).unwrap_or_else(|| {
         approval.changes.iter().map(|change| cells(lang, Some(&state), &approval.permission, change)).collect()
     });
-    let table = Table::new(headings).side_by_side().with_rows(rows);
+    let table = Table::of_changes(lang, rows);
     Some(Description { subject, tables: vec![(lang.t("申请内容", "Request"), table)], ..Description::default() })
 }
 
