@@ -33,6 +33,8 @@ pub(crate) struct AuditRows {
     checkpoint: Option<(u64, Checkpoint)>,
     /// Trees of the provinces that this province witnesses.
     witnessed: Table<ProvinceId, Tree, 32>,
+    /// Number of times that each of those trees was reset.
+    resets: Table<ProvinceId, u64, 32>,
     /// Certificates of the keys that have signed a debit. Never removed: they are part of the evidence.
     signers: Table<(ProvinceId, [u8; 32]), String, 32>,
 }

@@ -69,12 +69,14 @@ impl StaffCommand for ResetWitness {
         let tree = state.witnessed_tree(self.province);
         Case::new(Permission::ResetWitness, self.province)
             .before(json!({ "lines": tree.size(), "root": hex::encode(tree.root()) }))
-            .undoes(tree.root())
+            // A diverged tree still grows by each chunk of leaves that ends before the claimed head.
+            .depends_only_on(state.audit.resets.get(&self.province))
     }
 }
 
 pub(crate) fn reset_witness(state: &mut State, command: &ResetWitness) -> Outcome {
     state.audit.witnessed.remove(&command.province);
+    *state.audit.resets.get_or_insert_with(command.province, || 0) += 1;
     Outcome::Done
 }
 

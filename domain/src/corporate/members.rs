@@ -59,6 +59,19 @@ fn describe(payer: PayerId, rule: &CoverageRule, since: Option<Month>) -> String
     format!("{payer} {rule}{}", since.map(|month| format!(" since {month}")).unwrap_or_default())
 }
 
+/// Returns the terms that `line` would replace. An invitation counts, so that its acceptance changes nothing. So does
+/// the departure of a member whose line repeats their terms, unless a signed consent would make them a member again.
+fn replaced_terms<'a>(
+    state: &'a State,
+    customer: CorporateId,
+    line: &MemberLine,
+) -> Option<(PayerId, &'a CoverageRule)> {
+    let invited = || Some(&state.coverage_invitation(customer, line.msisdn)?.coverage);
+    let current = state.coverage_by(customer, BilledNumber::Mobile(line.msisdn)).or_else(invited)?;
+    let terms = (current.payer, &current.rule);
+    (line.consent == Consent::Signed || terms != (line.payer, &line.rule)).then_some(terms)
+}
+
 impl StaffCommand for SetMembers {
     /// Lists the masked numbers under their terms, which most lines of a file share.
     fn case(&self, state: &State) -> Case {
@@ -73,7 +86,9 @@ impl StaffCommand for SetMembers {
             }
         }
         let numbers = self.lines.iter().map(|line| line.msisdn).collect();
-        Case::of_corporate(Permission::MemberSet, self.customer).customers(numbers).before(before).after(after)
+        let replaced: Vec<_> = self.lines.iter().map(|line| replaced_terms(state, self.customer, line)).collect();
+        let case = Case::of_corporate(Permission::MemberSet, self.customer).customers(numbers);
+        case.before(before).after(after).depends_only_on(replaced)
     }
 }
 

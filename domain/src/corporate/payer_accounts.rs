@@ -163,7 +163,8 @@ pub struct ClosePayer {
 impl StaffCommand for ClosePayer {
     // A spent bonus is not reclaimed when the money that earned it is returned, so the checker sees both.
     fn case(&self, state: &State) -> Case {
-        let before = state.payer_of(self.customer, self.payer).ok().map(|row| {
+        let row = state.payer_of(self.customer, self.payer).ok();
+        let before = row.map(|row| {
             json!({
                 "bonus": row.bonus().to_string(),
                 "bonus_spent": row.bonus_spent.to_string(),
@@ -171,7 +172,11 @@ impl StaffCommand for ClosePayer {
                 "status": row.status.name(),
             })
         });
-        payer_case(self.customer, self.payer).before(before).after(json!({ "status": PayerStatus::Closed.name() }))
+        payer_case(self.customer, self.payer)
+            .before(before)
+            .after(json!({ "status": PayerStatus::Closed.name() }))
+            // A bonus may expire before the approval.
+            .depends_only_on(row.map(|row| (row.bonus_spent, row.prepaid, row.status)))
     }
 }
 

@@ -1,6 +1,7 @@
 //! The blobs that the state needs. Replicas delete all others.
 
 use crate::machine::command::Command;
+use crate::sps::admission::SpApplication;
 use crate::staff::ApprovalStatus;
 use crate::state::State;
 
@@ -20,7 +21,7 @@ impl State {
         archived
             .chain(of_work_orders)
             .chain(self.dispute_attachments().map(|file| file.blob))
-            .chain(self.sp_applications().flat_map(|row| &row.documents).filter_map(|document| document.sha256))
+            .chain(self.sp_applications().flat_map(SpApplication::all_documents).filter_map(|document| document.sha256))
             .chain(self.report_files())
             .chain(pending.filter_map(|row| blob_of(&row.command()?)))
             .chain(of_runs)

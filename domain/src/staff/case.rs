@@ -36,6 +36,8 @@ pub struct Case {
     /// The encoded state that the command would undo, where `before` does not identify it. It must stay the same too,
     /// but is not shown.
     pub(crate) undone: Vec<u8>,
+    /// Whether `before` is only shown, because it also changes without a competing edit.
+    pub(crate) is_before_ignored: bool,
     /// The affected subscribers, if there are several.
     pub(crate) customers: Vec<Msisdn>,
     /// The SP that owns all affected rows. Users of an SP are refused unless it is theirs.
@@ -74,6 +76,7 @@ impl Case {
             before: Value::Null,
             after: Value::Null,
             undone: Vec::new(),
+            is_before_ignored: false,
             customers: Vec::new(),
             sp: None,
             corporate: None,
@@ -125,13 +128,19 @@ impl Case {
         self
     }
 
+    /// Names all that must stay the same until the approval, in place of `before`.
+    pub(crate) fn depends_only_on(self, state: impl Serialize) -> Self {
+        Self { is_before_ignored: true, ..self.undoes(state) }
+    }
+
     pub(crate) fn amount(self, amount: Money) -> Self {
         self.after(json!({ "amount": amount.to_string() }))
     }
 
     /// Returns the digest of what the command replaces, or `None` if it neither sets nor undoes a value.
     pub(super) fn replaced_digest(&self) -> Option<[u8; 32]> {
-        let digest = || Sha256::new().chain_update(self.before.to_string()).chain_update(&self.undone).finalize();
+        let before = if self.is_before_ignored { &Value::Null } else { &self.before };
+        let digest = || Sha256::new().chain_update(before.to_string()).chain_update(&self.undone).finalize();
         (!self.after.is_null() || !self.undone.is_empty()).then(|| digest().into())
     }
 

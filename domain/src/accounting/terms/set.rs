@@ -96,15 +96,18 @@ impl StaffCommand for AccountingPolicy {
 impl StaffCommand for Agreement {
     fn case(&self, state: &State) -> Case {
         let party = &self.counterparty;
-        let case = Case::new(Permission::AgreementSet, party).undoes(state.agreement_versions(party).len());
+        let own = state.agreement_versions(party);
+        let class = party.class().map_or(&[][..], |class| state.agreement_versions(&class));
+        let inherits = own.iter().all(|terms| terms.valid_from > self.valid_from);
+        // The terms shown also change when a scheduled version begins.
+        let case =
+            Case::new(Permission::AgreementSet, party).depends_only_on((own.len(), inherits.then_some(class.len())));
         let after = terms_json(self);
         let Some(current) = state.agreement_on(party, self.valid_from.max(state.open_day())) else {
             return case.after(after);
         };
         // The new version also replaces the terms of past days, and those scheduled for later. The checker sees every
         // term that changes on any day.
-        let own = state.agreement_versions(party);
-        let class = party.class().map_or(&[][..], |class| state.agreement_versions(&class));
         let starts = own.iter().chain(class).map(|terms| terms.valid_from.max(self.valid_from));
         let replaced = starts.collect::<BTreeSet<_>>().into_iter().filter_map(|day| state.agreement_on(party, day));
         let mut before = terms_json(current);

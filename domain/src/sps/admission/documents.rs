@@ -23,6 +23,13 @@ pub struct DueDocument<'a> {
     pub document: &'a Document,
 }
 
+impl SpApplication {
+    /// Returns the current documents, and then the replaced ones.
+    pub fn all_documents(&self) -> impl Iterator<Item = &Document> {
+        self.documents.iter().chain(&self.replaced_documents)
+    }
+}
+
 impl State {
     /// Returns the documents of admitted SPs whose last valid day is `upto` or earlier, including expired ones.
     pub fn documents_due(&self, upto: BusinessDay) -> impl Iterator<Item = DueDocument<'_>> {
@@ -107,6 +114,8 @@ pub(crate) fn renew_document(
 
     // All checks have passed; nothing below may fail.
     let row = state.sps.admissions.rows.get_mut(&id).expect("just found");
+    let old = row.documents.iter().find(|old| old.kind == document.kind && **old != **document).cloned();
+    row.replaced_documents.extend(old);
     add_or_replace(&mut row.documents, document);
     state.entry.digest.feed(row);
     licence::enforce(state, sp);

@@ -169,6 +169,8 @@ pub struct SpApplication {
     pub contact: Contact,
     /// Its documents, in the order of their kinds.
     pub documents: Vec<Document>,
+    /// The documents that renewals have replaced, oldest first. They remain evidence of earlier reviews.
+    pub replaced_documents: Vec<Document>,
     /// Bank account for its settlement.
     pub account: SettlementAccount,
     /// The applicant's business.

@@ -75,6 +75,7 @@ pub(crate) fn request_admission(state: &mut State, command: &RequestAdmission) -
         webhook_url: command.webhook_url.clone(),
         contact: command.contact.clone(),
         documents,
+        replaced_documents: Vec::new(),
         account: command.account.clone(),
         profile: command.profile.clone(),
         status: AdmissionStatus::InReview,

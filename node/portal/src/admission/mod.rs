@@ -101,6 +101,13 @@ async fn show(request: PageRequest) -> PageResult {
         }
     }
     add_application(&mut page, &application);
+    let headings = lang.t(["证照", "证件号码", "有效期至", "扫描件"], ["Document", "Number", "Valid until", "Scan"]);
+    let replaced = row.replaced_documents.iter().rev().map(|old| {
+        let scan = document_response(old).sha256.map(|digest| scan_link(request.id(), &digest));
+        let kind = Cell::text(label(lang, old.kind.name()));
+        [kind, Cell::text(&old.number), Cell::day(old.valid_until), Cell::text(&old.file).link_if(scan)]
+    });
+    page.section(lang.t("已被更新的证照", "Replaced documents"), Table::new(headings).with_rows(replaced));
     if row.status == AdmissionStatus::InReview {
         Checklists::of(&state).add(&mut page, row);
     }

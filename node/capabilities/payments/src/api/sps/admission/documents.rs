@@ -77,7 +77,7 @@ pub(crate) async fn download_scan(State(api): State<ApiState>, call: ApiRequest)
     let blob = field::sha256("sha256", call.param("sha256"))?;
     let name = |state: &mpss_domain::State| {
         let renewed = pending_renewals(state, id).into_iter().map(|(_, document)| document);
-        let mut documents = state.sp_application(id)?.documents.iter().cloned().chain(renewed);
+        let mut documents = state.sp_application(id)?.all_documents().cloned().chain(renewed);
         Some(documents.find(|document| document.sha256 == Some(blob))?.file)
     };
     let name = api.context.replica.read_linearizable(name).await.map_err(RequestError::from)?;
