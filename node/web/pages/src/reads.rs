@@ -214,6 +214,16 @@ impl PageRequest {
         self.audit_later(Permission::SubscriberRead, Some(msisdn));
     }
 
+    /// Records that the signed-in user is about to do `action`, for a request to the API that does not name them.
+    ///
+    /// # Errors
+    /// The record could not be written.
+    pub async fn audit_action(&self, action: &str, about: Vec<String>) -> Result<(), ApiProblem> {
+        let actor = self.principal.as_ref().map(ToString::to_string).unwrap_or_default();
+        let event = AuditEvent { action: action.to_owned(), actor, about, ..AuditEvent::default() };
+        Ok(self.portal.api.staff().audit_before(event).await?)
+    }
+
     /// Makes the audit records of this request's reads name the record and the subscriber of a task's `link`.
     pub(crate) fn attribute_reads(&mut self, task_path: String, link: &Fields) {
         let values = || link.without("").map(|(_, value)| value);

@@ -6,7 +6,7 @@ use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::fees::{FeePlan, FeeRule, RefundFee};
 use mpss_domain::accounting::terms::{Agreement, Period, SettleTerms};
 use mpss_domain::staff::Permission;
-use mpss_domain::{Money, SpId, State};
+use mpss_domain::{BusinessDay, Money, SpId, State};
 use mpss_pages::builder::{Cell, Form, PageBuilder, ROWS, Table};
 use mpss_pages::console::Console;
 use mpss_pages::labelled::Labelled;
@@ -64,15 +64,51 @@ pub(crate) const fn has_agreement(party: &Counterparty) -> bool {
     !party.is_one_off() && !party.is_corporate() && !matches!(party, Counterparty::OwnFunds)
 }
 
+/// Returns the first day after `day` on which the fees of a merchant change.
+pub(crate) fn next_fee_change(state: &State, sp: SpId, day: BusinessDay) -> Option<BusinessDay> {
+    let terms = |on| FeePlan { valid_from: day, ..state.fee_plan_draft(sp, on) }.to_terms_json();
+    let starts = state.fee_plans(sp).iter().map(|plan| plan.valid_from);
+    starts.filter(|start| *start > day && terms(*start) != terms(day)).min()
+}
+
+/// Returns the first day after `day` on which the terms of `party` change, including those that it inherits.
+pub(crate) fn next_agreement_change(state: &State, party: &Counterparty, day: BusinessDay) -> Option<BusinessDay> {
+    let terms =
+        |on| state.agreement_on(party, on).map(|_| Agreement { valid_from: day, ..state.agreement_draft(party, on) });
+    let class = party.class().map_or(&[][..], |class| state.agreement_versions(&class));
+    let starts = state.agreement_versions(party).iter().chain(class).map(|terms| terms.valid_from);
+    starts.filter(|start| *start > day && terms(*start) != terms(day)).min()
+}
+
+/// Returns the settlement period of `terms`, above the end and the due date of the one that contains `day`.
+pub(super) fn next_payment(console: &Console<'_>, terms: &SettleTerms, day: BusinessDay) -> Cell {
+    let end = terms.period.end_of(day);
+    let due = console.state.accounting_policy().pay_day(terms, day);
+    let weekday = weekday(console, due.weekday());
+    Cell::text(period(console, terms)).caption(console.t(
+        format!("下一期 {end} 截止，{due}（周{weekday}）付款"),
+        format!("The next period ends on {end}, and is paid on {weekday} {due}"),
+    ))
+}
+
+fn weekday(console: &Console<'_>, number: u8) -> &'static str {
+    let names =
+        console.t(["一", "二", "三", "四", "五", "六", "日"], ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]);
+    names[usize::from(number.clamp(1, 7)) - 1]
+}
+
+/// Says that a value is `new` from `day`.
+fn scheduled(console: &Console<'_>, day: BusinessDay, new: &str) -> String {
+    console.t(format!("{day} 起：{new}"), format!("From {day}: {new}"))
+}
+
 /// Returns the settlement period and the payment terms in a few words.
 fn period(console: &Console<'_>, terms: &SettleTerms) -> String {
-    let weekdays =
-        console.t(["一", "二", "三", "四", "五", "六", "日"], ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"]);
     let days = terms.delay_days;
     match terms.period {
         Period::Daily => console.t(format!("按日，T+{days}"), format!("Daily, T+{days}")),
         Period::Weekly(day) => {
-            let day = weekdays[usize::from(day.clamp(1, 7)) - 1];
+            let day = weekday(console, day);
             console.t(format!("按周（周{day}截止），T+{days}"), format!("Weekly to {day}, T+{days}"))
         }
         Period::Monthly(day) => {
@@ -86,14 +122,33 @@ fn main_rate(console: &Console<'_>, party: &Counterparty, terms: Option<&Agreeme
     let Counterparty::Sp(sp) = party else {
         return Cell::maybe(terms.and_then(|terms| Some(per_cent(terms.channel_fees.as_ref()?.tariff.ppm.into()))));
     };
-    let plan = console.state.fee_plan_draft(*sp, console.today());
-    let (general, others): (Vec<_>, Vec<_>) =
-        plan.rules.iter().partition(|rule| rule.product.is_none() && rule.application.is_none());
-    let rate = match general.first() {
-        Some(rule) if !rule.tiers.is_empty() => console.t("阶梯费率", "Tiered").to_owned(),
-        rule => per_cent(rule.map_or(0, |rule| rule.ppm.into())),
+    let summary = |day| {
+        let plan = console.state.fee_plan_draft(*sp, day);
+        let (general, others): (Vec<_>, Vec<_>) =
+            plan.rules.iter().partition(|rule| rule.product.is_none() && rule.application.is_none());
+        let rate = match general.first() {
+            Some(rule) if !rule.tiers.is_empty() => console.t("阶梯费率", "Tiered").to_owned(),
+            rule => per_cent(rule.map_or(0, |rule| rule.ppm.into())),
+        };
+        (rate, !others.is_empty())
     };
-    Cell::text(rate).caption(if others.is_empty() { "" } else { console.t("另有单独费率", "with separate fees") })
+    let (rate, has_others) = summary(console.today());
+    let next = next_fee_change(&console.state, *sp, console.today()).map(|day| {
+        let (new, _) = summary(day);
+        scheduled(console, day, if new == rate { console.t("其他收费项目变更", "other fees change") } else { &new })
+    });
+    let others = has_others.then(|| console.t("另有单独费率", "with separate fees").to_owned());
+    Cell::text(rate).caption(others.into_iter().chain(next).collect::<Vec<_>>().join(" · "))
+}
+
+/// Returns the settlement period of `terms`, above their next change.
+fn listed_period(console: &Console<'_>, party: &Counterparty, terms: &Agreement) -> Cell {
+    let current = period(console, &terms.settle);
+    let next = next_agreement_change(&console.state, party, console.today()).map(|day| {
+        let new = period(console, &console.state.terms_on(party, day).settle);
+        scheduled(console, day, if new == current { console.t("其他条款变更", "other terms change") } else { &new })
+    });
+    Cell::text(if party.is_custody() { "" } else { &current }).caption(next.unwrap_or_default())
 }
 
 pub(super) async fn list(request: PageRequest) -> PageResult {
@@ -118,7 +173,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
         parties.retain(|party| request.matches_search(&[&console.party(party), &party.to_string()]));
     }
     let table = Table::new(console.t(
-        ["签约方", "生效日期", "费率", "结算周期", "复核起点金额"],
+        ["签约方", "协议生效日期", "费率", "结算周期", "复核起点金额"],
         ["Counterparty", "Valid from", "Rate", "Settlement period", "Approval threshold"],
     ));
     let table = page.listing(table, parties, |party| {
@@ -135,7 +190,7 @@ pub(super) async fn list(request: PageRequest) -> PageResult {
             console.party_at(AGREEMENTS, &party),
             since,
             main_rate(&console, &party, terms),
-            Cell::maybe(terms.filter(|_| !party.is_custody()).map(|terms| period(&console, &terms.settle))),
+            terms.map(|terms| listed_period(&console, &party, terms)).unwrap_or_default(),
             terms.map(|terms| Cell::yuan(terms.approval_from)).unwrap_or_default(),
         ]
     });
@@ -167,11 +222,13 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     }
     if let Counterparty::Sp(sp) = party {
         add_fee_plans(&console, &mut page, sp);
-        let plans: Vec<(u64, Value)> = (1_u64..).zip(state.fee_plans(sp).iter().map(FeePlan::to_terms_json)).collect();
-        add_comparison(&mut page, &plans, Some("set_fee_plan"));
     }
     if has_agreement(&party) {
         add_agreements(&console, &mut page, &party);
+    }
+    if let Counterparty::Sp(sp) = party {
+        let plans: Vec<(u64, Value)> = (1_u64..).zip(state.fee_plans(sp).iter().map(FeePlan::to_terms_json)).collect();
+        add_comparison(&mut page, &plans, Some("set_fee_plan"));
     }
     Ok(page.render(None))
 }
@@ -182,15 +239,23 @@ fn add_agreements(console: &Console<'_>, page: &mut PageBuilder<'_>, party: &Cou
     let current = state.agreement_on(party, console.today());
     let mut earlier = current.map(Agreement::to_json).unwrap_or_default();
     page.heading(console.t("现行协议", "Current agreement"));
-    if let Some(class) = current.map(|terms| &terms.counterparty).filter(|class| *class != party) {
-        page.facts(vec![(console.t("沿用通用协议", "Inherited from"), console.party_at(AGREEMENTS, class))]);
+    match current {
+        Some(terms) => {
+            let class = (terms.counterparty != *party).then(|| console.party_at(AGREEMENTS, &terms.counterparty));
+            let payment = party.is_settled().then(|| next_payment(console, &terms.settle, console.today()));
+            page.facts(vec![
+                (console.t("沿用通用协议", "Inherited from"), class.unwrap_or_default()),
+                (console.t("生效日期", "Valid from"), Cell::day(terms.valid_from)),
+                (console.t("结算安排", "Settlement"), payment.unwrap_or_default()),
+            ]);
+        }
+        None => page.empty_state(console.t("未签协议。", "No agreement.")),
     }
-    page.table_or(
-        request.task_values("set_agreement", &for_display(&earlier)),
-        console.t("未签协议。", "No agreement."),
-    );
-    let starts = state.agreement_versions(party).iter().map(|terms| terms.valid_from);
-    for from in starts.filter(|from| *from > console.today()).collect::<BTreeSet<_>>() {
+    for (heading, table) in request.task_groups("set_agreement", &earlier) {
+        page.section(heading, table);
+    }
+    let next = |day: &BusinessDay| next_agreement_change(state, party, *day);
+    for from in std::iter::successors(next(&console.today()), next) {
         let later = state.terms_on(party, from).to_json();
         let headings = console.t(["此前", "此后"], ["Before", "After"]);
         let table = request.task_changes("set_agreement", [&for_display(&earlier), &for_display(&later)], headings);
@@ -199,11 +264,12 @@ fn add_agreements(console: &Console<'_>, page: &mut PageBuilder<'_>, party: &Cou
     }
 }
 
-/// Removes the counterparty, which the page's title names.
+/// Removes the counterparty and the first day, which the headings name.
 fn for_display(terms: &Value) -> Value {
     let mut terms = terms.clone();
     if let Some(fields) = terms.as_object_mut() {
         fields.remove("counterparty");
+        fields.remove("valid_from");
     }
     terms
 }
@@ -216,10 +282,8 @@ pub fn add_fee_plans(console: &Console<'_>, page: &mut PageBuilder<'_>, sp: SpId
         Some(plan) => add_fee_plan(console, page, plan),
         None => page.empty_state(console.t("不收取手续费。", "No fees are charged.")),
     }
-    let future_start_days =
-        console.state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|from| *from > console.today());
-    // Of two plans with the same start date, the later one applies.
-    for from in future_start_days.collect::<BTreeSet<_>>() {
+    let next = |day: &BusinessDay| next_fee_change(&console.state, sp, *day);
+    for from in std::iter::successors(next(&console.today()), next) {
         page.heading(&console.t(format!("自 {from} 起的费率"), format!("Fees from {from}")));
         console.state.fee_plan_on(sp, from).into_iter().for_each(|plan| add_fee_plan(console, page, plan));
     }
@@ -234,6 +298,8 @@ fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePla
         console.t("每笔封顶", "Maximum fee"),
         console.t("退款时的手续费", "Fee on refunds"),
     ]);
+    let amount = |fen: Option<Money>, none| fen.map_or_else(|| Cell::count(none), Cell::yuan);
+    let unless_zero = |fen: Money| amount(Some(fen).filter(|fen| fen.is_positive()), console.t("无", "None"));
     for rule in &plan.rules {
         let product = rule
             .product
@@ -243,9 +309,9 @@ fn add_fee_plan(console: &Console<'_>, page: &mut PageBuilder<'_>, plan: &FeePla
         table.row([
             Cell::text(product.or(application).unwrap_or_else(|| console.t("全部商品", "All products").to_owned())),
             Cell::text(rate(console, rule)),
-            Cell::yuan_if_any(rule.fixed),
-            Cell::yuan_if_any(rule.min),
-            rule.max.map(Cell::yuan).unwrap_or_default(),
+            unless_zero(rule.fixed),
+            unless_zero(rule.min),
+            amount(rule.max, console.t("不封顶", "None")),
             Cell::text(refund_fee(console, rule.refund_fee.unwrap_or(plan.refund_fee))),
         ]);
     }

@@ -136,9 +136,12 @@ fn add_close(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &Day) {
             None if *ok && detail.starts_with("waived") => {
                 console.t("记录丢失已获确认，本项免于核对", "Waived after an accepted loss of records").to_owned()
             }
-            None => String::new(),
+            None => console.t(super::diagnostics::failed_subjects(detail), None).unwrap_or_default(),
         };
-        diagnostics.extend((!detail.is_empty()).then(|| format!("K{number} {detail}")));
+        match detail.split_once(" in flight: ").filter(|_| *ok) {
+            Some((_, listed)) => diagnostics.push(format!("K{number} {}{listed}", console.t("在途：", "in flight: "))),
+            None => diagnostics.extend((!detail.is_empty()).then(|| format!("K{number} {detail}"))),
+        }
         checks.row([
             Cell::text(format!("K{number} {}", console.t(zh, en))).caption(remark),
             figure(*books),

@@ -9,8 +9,8 @@ use mpss_pages::notice;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{OVERVIEW, RUNS};
 
-use super::overview;
 use super::upload::{form, forward, sender};
+use super::{diagnostics, overview};
 
 pub(super) async fn upload(mut request: PageRequest) -> PageResult {
     let upload = request.upload.take();
@@ -52,9 +52,12 @@ fn render_validation(
     if let Some(code) = refusal {
         page.warning(&page.layout.error_message(&code));
     }
-    let mut errors = Table::new([console.t("行", "Line"), console.t("列", "Column"), console.t("诊断信息", "Reason")]);
+    let mut errors = Table::new([console.t("行", "Line"), console.t("列", "Column"), console.t("原因", "Reason")]);
     for FileParseError { line, column, reason } in unreadable {
-        errors.row([Cell::text(line), Cell::text(column), Cell::with_code(format!("`{}`", reason.replace('`', "'")))]);
+        let as_code = || Cell::with_code(format!("`{}`", reason.replace('`', "'")));
+        let reason = diagnostics::file_fault(console.lang, &reason).map_or_else(as_code, Cell::text);
+        let line = if line == 0 { console.t("整个文件", "Whole file").to_owned() } else { line.to_string() };
+        errors.row([Cell::text(line), Cell::text(column), reason]);
     }
     page.table_or(errors, console.t("所有记录格式正确。", "All records are well-formed."));
     page.form(form(console));

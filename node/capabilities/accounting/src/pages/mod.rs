@@ -20,6 +20,7 @@ mod cash;
 mod cdr_files;
 mod custody;
 pub mod days;
+mod diagnostics;
 mod difference;
 pub mod differences;
 mod import;

@@ -31,6 +31,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     let account = account.map_or_else(|| Cell::text(console.t("未设置", "Not set")), Cell::text);
     page.facts(vec![(console.t("自有资金账户", "Company account"), account)]);
     if let Ok(surplus) = limits.calculation {
+        page.heading(console.t("备付金盈余的计算", "Calculation of the surplus"));
         page.facts(vec![
             (console.t("对账单日期", "Statement date"), Cell::text(surplus.day)),
             (console.t("备付金余额", "Custody balance"), Cell::yuan(surplus.balance)),

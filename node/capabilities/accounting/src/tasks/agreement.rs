@@ -15,12 +15,13 @@ use mpss_pages::task::input::{self, Input};
 use mpss_pages::task::{Options, Scope, Task};
 use serde_json::{Value, json};
 
-use super::{counterparties, fees, invalid, read};
-use crate::pages::agreements::has_agreement;
+use super::{fees, invalid, read, schedule};
+use crate::pages::agreements::{has_agreement, next_agreement_change};
 use crate::pages::upload::{layout_label, layouts};
+use crate::pickers::counterparties;
 
 pub(super) fn task() -> Task {
-    let valid_from = input::day("valid_from", "生效日期", "Valid from").fresh().optional().hint(
+    let first_day = schedule::inputs(
         "不填则自今日起适用；此前没有任何协议的，也适用于以往日期。",
         "If empty, the terms apply from today. If no agreement has applied yet, they also cover past days.",
     );
@@ -33,20 +34,26 @@ pub(super) fn task() -> Task {
         })
         // Accepting the defaults is a change if no agreement is in force.
         .inputs([input::fixed("is_agreed", json!(true)).local()])
-        .inputs([settlement(), limits(), channel_fees(), files(), differences(), invoices(), valid_from])
-        .finish(check_channel_fees)
+        .inputs([settlement(), limits(), channel_fees(), files(), differences(), invoices()])
+        .inputs(first_day)
+        .finish(|body, scope| {
+            check_channel_fees(body, scope)?;
+            schedule::complete_day(body, scope)?;
+            // A new version ends all scheduled ones, even if it begins before them.
+            schedule::check_replacement(body, scope)
+        })
 }
 
-/// Returns today's terms, with their origin and the first day of any later ones.
+/// Returns the terms of the link's day, or else of today, with their origin.
 fn terms_in_force(state: &State, link: &Fields) -> Option<Value> {
     let party: Counterparty = link.get("counterparty").parse().ok()?;
     let today = state.open_day();
-    let current = state.agreement_on(&party, today);
-    let later = state.agreement_versions(&party).iter().map(|terms| terms.valid_from).filter(|day| *day > today);
-    let mut terms = state.agreement_draft(&party, today).to_json();
+    let day = schedule::shown_day(link, today);
+    let current = state.agreement_on(&party, day);
+    let mut terms = state.agreement_draft(&party, day).to_json();
     terms["is_agreed"] = current.is_some().into();
     terms["is_inherited"] = current.is_some_and(|terms| terms.counterparty != party).into();
-    terms["scheduled_from"] = later.min().map(|day| day.to_string()).into();
+    schedule::mark(&mut terms, day > today, next_agreement_change(state, &party, day));
     Some(terms)
 }
 
@@ -63,12 +70,7 @@ fn explain_origin(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
             "These are the terms of the default agreement. A change makes them an agreement of its own, which keeps the other terms and no longer follows the default one.",
         ));
     }
-    if let Some(day) = current["scheduled_from"].as_str() {
-        page.warning(&lang.t(
-            format!("已有自 {day} 起生效的条款。以下为今日的条款，本次修改自其生效日起将取代已排定的条款。"),
-            format!("Other terms are scheduled from {day}. These are today's; from its first day, your change replaces the scheduled ones."),
-        ));
-    }
+    schedule::explain(page, scope, "set_agreement", "counterparty");
 }
 
 /// States the terms that a merchant's risk grade proposes, unless they are in force.
@@ -125,10 +127,14 @@ fn labelled<T: Labelled>(all: impl IntoIterator<Item = T>, name: fn(T) -> &'stat
 
 fn settlement() -> Input {
     let periods = [("daily", "按日", "Daily"), ("weekly", "按周", "Weekly"), ("monthly", "按月", "Monthly")];
-    let weekday = input::choice("settle.day", "每周截止日", "Last day of each week", Options::weekdays());
-    let date = input::number("settle.day", "每月截止日", "Last day of each month")
-        .range(1..=31)
-        .hint("填 1 至 31；当月没有该日的，截止于月末。", "From 1 to 31. A shorter month ends on its last day.");
+    let weekday = input::choice("settle.day", "每周截止日", "Last day of each week", Options::weekdays()).hint(
+        "截止日不是付款日：账期为 T+1 时，周一截止则周二付款，周日截止则周一付款。",
+        "This is not the day of payment. With T+1, a week that ends on Monday is paid on Tuesday.",
+    );
+    let date = input::number("settle.day", "每月截止日", "Last day of each month").range(1..=31).hint(
+        "填 1 至 31；当月没有该日的，截止于月末。截止后按账期付款。",
+        "From 1 to 31. A shorter month ends on its last day. Payment follows after the payment terms.",
+    );
     let period = input::choice("settle.period", "结算周期", "Settlement period", Options::fixed(periods))
         .when(["weekly"], [weekday.initial(json!(7))])
         .when(["monthly"], [date.initial(json!(31))]);
@@ -136,6 +142,7 @@ fn settlement() -> Input {
         period.shown_if(party(has_periods)),
         input::number("settle.delay_days", "付款账期", "Payment terms")
             .unit("工作日", "working days")
+            .prefix("T+")
             .range(0..=366)
             .hint("周期截止后第几个工作日付款，1 即 T+1。", "Counted from the end of the period; 1 is T+1."),
         input::yes_no("settle.automatic", "自动生成结算单", "Automatic settlement").shown_if(party(has_periods)),

@@ -16,7 +16,8 @@ use mpss_pages::task::{Options, Scope, Task};
 use mpss_values::Application;
 use serde_json::{Map, Value, json};
 
-use super::{invalid, read};
+use super::{invalid, read, schedule};
+use crate::pages::agreements::next_fee_change;
 
 pub(super) fn task() -> Task {
     let general = rule("general.").into_iter().chain([refund_fee("refund_fee")]);
@@ -32,7 +33,7 @@ pub(super) fn task() -> Task {
         "扣除手续费后按比例分配，合计须为 100%，本商户的份额也须列出。不分成则不填。",
         "The amount after fees is divided. The shares, including this merchant's, add up to 100%.",
     );
-    let valid_from = input::day("valid_from", "生效日期", "Valid from").fresh().optional().hint(
+    let first_day = schedule::inputs(
         "不填则自明日起适用。须在生效日之前完成复核。",
         "If empty, the fees apply from tomorrow. They must be approved before that day.",
     );
@@ -42,7 +43,8 @@ pub(super) fn task() -> Task {
         .reshaped(to_form, to_terms)
         .preface(explain_origin)
         .inputs([input::group("基本费率", "General fee", general), exceptions])
-        .inputs([input::advanced("收入分成", "Revenue shares", [shares]), valid_from])
+        .inputs([input::advanced("收入分成", "Revenue shares", [shares])])
+        .inputs(first_day)
         .finish(write_plan)
 }
 
@@ -106,14 +108,14 @@ fn scopes() -> Options {
     })
 }
 
-/// Returns the fees of tomorrow, which is the first day that can change, and the first day of any later ones.
+/// Returns the fees of the link's day, or else of tomorrow, which is the first day that can change.
 fn fees_in_force(state: &State, link: &Fields) -> Option<Value> {
     let sp = state.sp(link.get("id").parse().ok()?)?.id;
     let tomorrow = state.open_day().next();
-    let later = state.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|day| *day > tomorrow);
-    let mut fees = state.fee_plan_draft(sp, tomorrow).to_terms_json();
-    fees["is_standard"] = (state.fee_plan_on(sp, tomorrow).is_none() && state.standard_fee_plan(sp).is_some()).into();
-    fees["scheduled_from"] = later.min().map(|day| day.to_string()).into();
+    let day = schedule::shown_day(link, tomorrow);
+    let mut fees = state.fee_plan_draft(sp, day).to_terms_json();
+    fees["is_standard"] = (state.fee_plan_on(sp, day).is_none() && state.standard_fee_plan(sp).is_some()).into();
+    schedule::mark(&mut fees, day > tomorrow, next_fee_change(state, sp, day));
     Some(fees)
 }
 
@@ -131,13 +133,9 @@ fn explain_origin(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
             "Some applications or products have a separate fee. To give them the general fee, remove it below.",
         ));
     }
-    if let Some(day) = current["scheduled_from"].as_str() {
-        page.warning(&lang.t(
-            format!("已有自 {day} 起生效的费率，更早生效的修改届时将被其取代。以下为明日适用的费率。"),
-            format!(
-                "Other fees are scheduled from {day}, and will then replace an earlier change. These are tomorrow's."
-            ),
-        ));
+    schedule::explain(page, scope, "set_fee_plan", "id");
+    if current["scheduled_from"].is_string() {
+        page.hint(lang.t("更早生效的修改，只适用到该变更生效之前。", "An earlier change applies only until that day."));
     }
 }
 
@@ -234,10 +232,15 @@ fn write_plan(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
     let exceptions = rows("exceptions");
     check_exceptions(lang, &exceptions)?;
     check_shares(lang, &rows("shares"))?;
-    let tomorrow = scope.current["valid_from"].as_str().unwrap_or_default();
-    if body["valid_from"].as_str().is_some_and(|day| day < tomorrow) {
-        let text = lang.t(format!("最早为明日，即 {tomorrow}。"), format!("The earliest day is tomorrow, {tomorrow}."));
-        return Err(invalid("valid_from", &text));
+    schedule::complete_day(body, scope)?;
+    let earliest = scope.current["valid_from"].as_str().unwrap_or_default();
+    let day = body["valid_from"].as_str().unwrap_or(earliest);
+    // An earlier plan leaves the scheduled one in place.
+    match scope.current["scheduled_from"].as_str() {
+        Some(scheduled) if day >= scheduled => schedule::check_replacement(body, scope)?,
+        Some(scheduled) if body[schedule::REPLACES] == true => return Err(schedule::too_early(scope, scheduled)),
+        _ if day < earliest => return Err(schedule::too_early(scope, earliest)),
+        _ => {}
     }
     let general = body["general"].take();
     body["rules"] = [general].into_iter().chain(exceptions).collect();

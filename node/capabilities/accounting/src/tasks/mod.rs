@@ -1,16 +1,16 @@
 //! The tasks of finance that have a declared form. Those that select rows of a list have theirs on the list's page.
 
 use mpss_domain::State;
-use mpss_domain::accounting::Counterparty;
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
 use mpss_pages::layout::FormError;
-use mpss_pages::task::{Options, Scope, Task};
+use mpss_pages::task::{Scope, Task};
 
 mod agreement;
 mod fees;
 mod ledger;
 mod payouts;
+mod schedule;
 
 pub(crate) fn tasks() -> Vec<Task> {
     vec![
@@ -23,11 +23,6 @@ pub(crate) fn tasks() -> Vec<Task> {
         payouts::sweep(),
         payouts::receipt_return(),
     ]
-}
-
-/// Returns the counterparties for which a task `can_work`.
-pub(crate) fn counterparties(can_work: fn(&Counterparty) -> bool) -> Options {
-    Options::counterparties().only(move |_, party| party.parse().is_ok_and(|party| can_work(&party)))
 }
 
 /// Reads names and other details for a form from this replica.

@@ -7,8 +7,9 @@ use mpss_pages::builder::{Cell, PageBuilder};
 use mpss_pages::task::input::{self, Input};
 use mpss_pages::task::{Scope, Task};
 
-use super::{counterparties, read};
+use super::read;
 use crate::pages::agreements::current_account;
+use crate::pickers::counterparties;
 
 pub(super) fn account() -> Task {
     let payees = counterparties(|party| party.settlement_account().is_some());
@@ -19,7 +20,10 @@ pub(super) fn account() -> Task {
     Task::new("set_payout_account", "修改收款账户", "Edit payout account")
         .subject(input::choice("counterparty", "收款方", "Payee", payees))
         // The number in force is never shown.
-        .replaces_nothing()
+        .replaces(|scope| {
+            let payee = scope.link.get("counterparty").parse().ok()?;
+            read(scope, |state| Some(state.payout_account_version(&payee).to_string()))
+        })
         .preface(|page, scope| {
             let payee = scope.link.get("counterparty").parse().ok();
             let account = payee.and_then(|payee| read(scope, |state| current_account(state, &payee)));

@@ -136,7 +136,13 @@ fn replace_mandate() -> Task {
             });
             page.facts(vec![(scope.lang.t("现行托收协议", "Current mandate"), current.unwrap_or_default())]);
         })
-        .replaces_nothing()
+        .replaces(|scope| {
+            read_customer(scope, Permission::CorporateRead, |_, customer| {
+                // The bank may not have confirmed the newest mandate yet.
+                let all = customer.mandates().map(|mandate| (&mandate.reference, &mandate.account.number));
+                Some(json!(all.collect::<Vec<_>>()).to_string())
+            })
+        })
         .inputs(mandate(""))
 }
 
@@ -149,7 +155,9 @@ fn replace_contact() -> Task {
                 read_customer(scope, Permission::CorporateRead, |_, customer| Some(customer.contact.masked()));
             page.facts(vec![(scope.lang.t("现联系人手机号", "Current contact"), Cell::maybe(current))]);
         })
-        .replaces_nothing()
+        .replaces(|scope| {
+            read_customer(scope, Permission::CorporateRead, |_, customer| Some(customer.contact.to_string()))
+        })
         .inputs([contact("新联系人手机号", "New contact's mobile number")])
 }
 

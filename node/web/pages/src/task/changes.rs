@@ -181,7 +181,7 @@ fn is_next_version(change: &ApprovalChange) -> bool {
 impl PageRequest {
     /// Returns the tasks that need the permission called `action`.
     fn tasks_of(&self, action: &str) -> impl Iterator<Item = &'static Task> {
-        let all: &'static [Task] = self.portal.map.tasks.all();
+        let all: &'static [Task] = self.tasks().all();
         all.iter().filter(move |task| task.operation.permissions.iter().any(|one| one.rule().name == action))
     }
 
@@ -247,18 +247,29 @@ impl PageRequest {
         all
     }
 
-    /// Returns a table of the values of `document` that the task `id` declares.
-    pub fn task_values(&self, id: &str, document: &Value) -> Table {
-        let table = Table::new([self.t("项目", "Item"), self.t("内容", "Value")]).side_by_side();
-        let Some(task) = self.portal.map.tasks.get(id) else { return table };
+    /// Returns the heading of each group of the task `id`, with a table of its values in `document`.
+    pub fn task_groups(&self, id: &str, document: &Value) -> Vec<(&'static str, Table)> {
+        let Some(task) = self.tasks().get(id) else { return Vec::new() };
         let document = task.in_form_shape(document);
-        let described = task.compare(&Scope::new(self, &self.query, &document), [&Value::Null, &document]);
-        table.with_rows(described.into_iter().filter_map(|(_, cells)| cells).map(|[label, _, value]| [label, value]))
+        let scope = Scope::new(self, &self.query, &document);
+        let values = ApprovalChange::between([&Value::Null, &document]);
+        let group = |group: &'static Input| {
+            let Kind::Group { inputs, .. } = &group.kind else { return None };
+            let found = values.iter().filter_map(|value| Some((find(&scope, inputs, &value.field, &document)?, value)));
+            let mut found: Vec<_> = found.collect();
+            found.sort_by(|a, b| a.0.position.cmp(&b.0.position));
+            let rows = found.into_iter().map(|(Found { input, labels, captions, .. }, value)| {
+                [Cell::text(labels.join(" · ")).caption(captions.join(" · ")), input.cell(&scope, &value.after)]
+            });
+            let table = Table::new([self.t("项目", "Item"), self.t("内容", "Value")]).side_by_side().with_rows(rows);
+            Some((group.label.get(self.lang), table))
+        };
+        task.inputs.iter().filter_map(group).collect()
     }
 
     /// Returns a table of the values of the task `id` in which two documents differ, under their `headings`.
     pub fn task_changes(&self, id: &str, sides: [&Value; 2], headings: [&str; 2]) -> Table {
-        let Some(task) = self.portal.map.tasks.get(id) else { return Table::default() };
+        let Some(task) = self.tasks().get(id) else { return Table::default() };
         let [old, new] = sides.map(|side| task.in_form_shape(side));
         task.change_table(&Scope::new(self, &self.query, &old), [&old, &new], headings)
     }

@@ -25,6 +25,7 @@ pub struct Input {
     pub(super) rule: Option<Words>,
     pub(super) blank: Option<Words>,
     pub(super) unit: Option<Words>,
+    pub(super) prefix: &'static str,
     pub(super) is_optional: bool,
     pub(super) is_fresh: bool,
     pub(super) is_local: bool,
@@ -241,6 +242,11 @@ impl Input {
     /// Names the unit of a number.
     pub fn unit(self, zh: impl Into<String>, en: impl Into<String>) -> Self {
         Self { unit: Some(Words::new(zh, en)), ..self }
+    }
+
+    /// Accepts a number with this `prefix` in capitals, such as `T+`.
+    pub fn prefix(self, prefix: &'static str) -> Self {
+        Self { prefix, ..self }
     }
 
     /// Limits a quantity, in the API's unit or in fen. The default is the range in the OpenAPI document.

@@ -142,3 +142,52 @@ async fn payout_account_is_shown_in_full_only_to_its_checker() {
     assert!(shown.iter().all(|row| !row.starts_with(|letter: char| letter.is_ascii())), "{shown:?}");
     assert!(!maker.assert_contains(&link, &["first · 工商银行 ****5678"]).await.contains("62220200"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn scheduled_fees_are_listed_edited_and_replaced_only_on_request() {
+    let (site, sp) = site().await;
+    let mut maker = site.staff_user("cai").await;
+    let link = format!("/tasks/set_fee_plan?id={sp}");
+    let tomorrow = site.node.context.replica.read(|state| state.open_day().next());
+    let requested = maker.edit(&link, &[("general.ppm", "2")]).await;
+    let deadline = format!("{tomorrow} 00:00");
+    maker.assert_contains(&requested.location, &["Change fees", &deadline]).await;
+    approve(&site, &requested).await;
+    maker.assert_contains("/finance/agreements", &[&format!("From {tomorrow}: 2%")]).await;
+    approve(&site, &maker.edit(&link, &[("general.ppm", "9"), ("valid_from", "2087-06-01")]).await).await;
+
+    let later = [("general.min_fen", "0.01"), ("valid_from", "2087-07-01")];
+    let refused = maker.edit(&link, &later).await;
+    assert!(refused.text.contains("would replace the change from 2087-06-01"), "{}", refused.text);
+    assert!(refused.text.contains("terms_of=2087-06-01"), "{}", refused.text);
+    let scheduled = format!("{link}&terms_of=2087-06-01");
+    assert_eq!(approve(&site, &maker.edit(&scheduled, &later[..1]).await).await, ["每笔最低 | 不设最低 | ¥0.01"]);
+    assert_eq!(last_plan(&site, sp).valid_from.to_string(), "2087-06-01");
+
+    let withdrawal = [("replaces_scheduled", "true"), ("valid_from", "2087-06-01")];
+    assert!(maker.edit(&link, &withdrawal[..1]).await.text.contains("The earliest day is 2087-06-01"));
+    assert_eq!(approve(&site, &maker.edit(&link, &withdrawal).await).await[0], "费率 | 9% | 2%");
+    assert!(!maker.assert_contains(&link, &[]).await.contains("2087-06-01"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn inherited_scheduled_terms_are_replaced_only_on_request() {
+    let (site, sp) = site().await;
+    let mut maker = site.staff_user("cai").await;
+    let class = "/tasks/set_agreement?counterparty=sp:*";
+    approve(&site, &maker.edit(class, &[]).await).await;
+    approve(&site, &maker.edit(class, &[("settle.delay_days", "T+5"), ("valid_from", "2087-06-01")]).await).await;
+    maker.assert_contains("/finance/agreements", &["From 2087-06-01: Daily, T+5"]).await;
+
+    let link = format!("/tasks/set_agreement?counterparty=sp:{sp}");
+    let weekly = [("settle.period", "weekly"), ("settle.day", "1"), ("replaces_scheduled", "true")];
+    assert!(maker.edit(&link, &weekly[..2]).await.text.contains("would replace the change from 2087-06-01"));
+    let requested = maker.edit(&link, &weekly).await;
+    maker.assert_contains(&requested.location, &["and is paid on Tue"]).await;
+    approve(&site, &requested).await;
+    let page = maker.assert_contains(&format!("/finance/agreements/sp:{sp}"), &["and is paid on Tue"]).await;
+    assert_eq!(page.matches("Approval and limits").count(), 1, "{page}");
+
+    approve(&site, &maker.edit(class, &[("replaces_scheduled", "true")]).await).await;
+    assert!(!maker.assert_contains("/finance/agreements", &[]).await.contains("2087-06-01"));
+}

@@ -180,11 +180,24 @@ async fn mandate_and_contact_are_replaced_from_the_profile() {
         format!("/tasks/{task}?{}", super::super::forms::between(&profile, &format!("/tasks/{task}?"), "\"")[0])
     };
     let mandate = [("account_number", "440100067890"), ("reference", "TS-2")];
+    let mut stale = Vec::new();
+    for task in ["replace_corporate_mandate", "replace_corporate_contact"] {
+        stale.push(reviewer.open_form(&link(task)).await);
+    }
     let requested = reviewer.edit(&link("replace_corporate_mandate"), &mandate).await;
     let page = site.check_and_approve("cai", &requested, &["TS-1", "TS-2", "7890"]).await;
     assert!(!page.contains("开户行"), "the form has kept the bank: {page}");
     let requested = reviewer.edit(&link("replace_corporate_contact"), &[("contact_msisdn", "18900009001")]).await;
     site.check_and_approve("cai", &requested, &["189****9000", "189****9001"]).await;
+
+    // A form that was opened before is shown again, with the new value.
+    let contact = [("contact_msisdn", "18900009002")];
+    let conflict = reviewer.send_form(&stale[0], &mandate).await;
+    assert_eq!(conflict.status, StatusCode::CONFLICT, "{}", conflict.text);
+    let conflict = reviewer.send_form(&stale[1], &contact).await;
+    assert!(conflict.text.contains("189****9001") && site.pending_requests().is_empty(), "{}", conflict.text);
+    reviewer.send_form(&super::super::forms::HtmlForm::of(&conflict.text), &[]).await;
+    assert_eq!(site.pending_requests().len(), 1);
 }
 
 #[tokio::test(start_paused = true)]
