@@ -9,6 +9,7 @@ const WORDINGS: &[(&str, &str)] = &[
         "文件为空；当日没有交易的，也须有表头和金额为 0 的合计行",
     ),
     ("the header is missing", "缺少表头"),
+    ("{} is not the header's {}", "表头为 {}，应为 {}"),
     ("the file ends before its header", "缺少表头"),
     ("this is not the header that the layout expects", "表头与所选文件格式不符"),
     ("the header must have this column once", "表头须有此列，且不能重复"),

@@ -204,7 +204,7 @@ async fn difference_shows_both_sides_and_resolution_needs_checker() {
     assert_eq!((fixture.read(|state| state.adjustments().count()), &again), (1, &adjustment), "sent twice, made once");
     let request = &fixture.site.pending_requests()[0];
     maker.assert_contains(&adjustment, &["another user must approve", &format!("{QUEUE}?id={request}")]).await;
-    assert!(!maker.assert_contains(QUEUE, &["value=\"reject\""]).await.contains("value=\"approve\""));
+    assert!(!maker.assert_contains(QUEUE, &["Withdraw"]).await.contains("value=\"approve\""));
     let refused = maker.approve(request).await;
     assert!(refused.text.contains("data-code=\"decided_by_maker\""), "{}", refused.text);
     maker.assert_contains("/finance", &["Submitted by me"]).await;
