@@ -632,8 +632,9 @@ impl PageRequest {
             lang: self.lang,
             title: title.to_owned(),
             province: self.province_name(&self.portal.context.province.to_string()),
-            sidebar: user
-                .map_or_else(Vec::new, |user| navigation::sidebar(self.portal.map.links(), self.lang, user, back)),
+            sidebar: user.map_or_else(Vec::new, |user| {
+                navigation::sidebar(self.portal.contents.links.iter().copied(), self.lang, user, back)
+            }),
             banner: user.map_or_else(Vec::new, |user| banner::notices(self, user)),
             search: user.filter(|user| !user.is_external()).map(|_| self.query.get("for").to_owned()),
             display_name,

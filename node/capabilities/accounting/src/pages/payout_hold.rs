@@ -11,7 +11,7 @@ use mpss_pages::task::Options;
 use mpss_pages::task::input::{self, Input};
 use serde_json::{Value, json};
 
-use crate::tasks::counterparties;
+use crate::pickers::counterparties;
 
 pub(super) const RELEASE: &str = "/finance/settlements/release";
 

@@ -12,7 +12,7 @@ use mpss_pages::task::input::{self, Input};
 use mpss_pages::upload::Upload;
 use serde::de::DeserializeOwned;
 
-use crate::tasks::counterparties;
+use crate::pickers::counterparties;
 
 /// Returns the label of a layout. A province's own layouts have only their names.
 pub(crate) fn layout_label(lang: Lang, name: &str) -> &str {
