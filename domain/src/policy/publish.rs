@@ -99,7 +99,7 @@ impl State {
     }
 }
 
-/// Returns the keys whose values in force are, or are not, those that the platform has published.
+/// Returns the keys whose current values are, or are not, those that the platform has published.
 fn published_keys(state: &State, are_same: bool) -> Vec<String> {
     let rows = &state.policy_rows;
     let mut published = BTreeMap::new();

@@ -29,7 +29,7 @@ pub struct Case {
     pub about: Vec<String>,
     /// The affected subscriber.
     pub customer: Option<Msisdn>,
-    /// The value in force; may be null. A request to replace it can be approved only while it stays the same.
+    /// The current value; may be null. A request to replace it can be approved only while it stays the same.
     pub before: Value,
     /// The requested value; may be null.
     pub after: Value,

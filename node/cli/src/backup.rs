@@ -229,7 +229,8 @@ struct FinishedRestore {
 pub(super) fn restore_replica(arguments: &RestoreArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
     super::secret_files::check_owner(&arguments.config)?;
-    let (settings, to) = (settings_of(&arguments.config)?, point(&arguments.point));
+    let settings = settings_of(&arguments.config)?;
+    let to = point(&arguments.point);
     let tolerance = tolerance_of(arguments);
     let source = choose(sources_of(arguments, &settings, to)?, Some(&settings), to, tolerance, printer)?;
     printer.line(format!("chosen: {}", source.display()));

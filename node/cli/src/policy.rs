@@ -35,10 +35,9 @@ pub(super) fn run(options: &StaffArguments, action: &PolicySubcommand, printer: 
             format!("changes from version {}: {}", result.version, result.changes.len())
         }
         PolicySubcommand::Apply { file, active_from, publish } => {
-            let (body, operator) = (
-                PolicyFileRequest { file: read(file)?, active_from: active_from.map(|time| time.to_string().into()) },
-                connect()?,
-            );
+            let body =
+                PolicyFileRequest { file: read(file)?, active_from: active_from.map(|time| time.to_string().into()) };
+            let operator = connect()?;
             let changes = diff(&operator, file, &body, printer)?.changes;
             for change in
                 changes.iter().filter(|change| *publish && !mpss_domain::policy::is_publishable_key(&change.key))

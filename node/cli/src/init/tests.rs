@@ -215,7 +215,8 @@ fn installation_from_a_flat_directory_finds_its_node() {
 
 #[test]
 fn repeated_installation_updates_the_server_certificate_but_loses_no_secret_or_chain() {
-    let (at, install) = (Workspace::new(), "node install @gd/nodes --node 1 --into @etc --no-check");
+    let at = Workspace::new();
+    let install = "node install @gd/nodes --node 1 --into @etc --no-check";
     at.run(&format!("init @gd {THREE_HOSTS}"));
     let root = Root::generate("中国电信", ca::now()).expect("a root");
     let request = Request::from_pem(&at.read("gd/nodes/tls/44.csr")).expect("a request");

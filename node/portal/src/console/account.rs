@@ -23,7 +23,8 @@ pub(super) fn link(request: &PageRequest, account: &str, number: &str) -> String
 
 pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::SubscriberRead)?;
-    let (lang, query) = (request.lang, &request.query);
+    let lang = request.lang;
+    let query = &request.query;
     let account = request.or_error_page(request.api().call(endpoints::account(request.id())).await)?;
     let found = statement::lines(&request, &account.account_id).await;
 
@@ -79,7 +80,8 @@ fn facts(request: &PageRequest, account: &AccountResponse) -> Vec<(&'static str,
 }
 
 fn table(page: &PageBuilder<'_>, account: &AccountResponse, lines: &[Line]) -> Table {
-    let (request, lang) = (page.request, page.layout.lang);
+    let request = page.request;
+    let lang = page.layout.lang;
     // Only a wallet has a balance.
     let has_balance = account.held.is_some();
     let mut headings = lang.t(vec!["交易", "时间", "类型", "金额"], vec!["Transaction", "Time", "Kind", "Amount"]);

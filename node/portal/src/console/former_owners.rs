@@ -25,7 +25,8 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     request.require_staff(Permission::FormerOwnerRead)?;
     let lang = request.lang;
     let msisdn = Msisdn::parse_lenient(request.id()).ok_or_else(|| request.not_found())?;
-    let (number, path) = (msisdn.to_string(), path(msisdn));
+    let number = msisdn.to_string();
+    let path = path(msisdn);
     let state = request.or_error_page(request.read(Permission::FormerOwnerRead).await)?;
     let owners = state.former_owners(msisdn);
     let Some(newest) = owners.last() else { return Ok(request.not_found()) };

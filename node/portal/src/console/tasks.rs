@@ -144,7 +144,7 @@ fn user_tasks() -> Vec<Task> {
             .inputs([company(), roles(|_, role| role == Role::Corporate).initial(json!([Role::Corporate.name()]))]),
         Task::new("set_roles", "变更角色", "Edit roles")
             .subject(user())
-            .edits_state(Permission::UserRead, grant_in_force)
+            .edits_state(Permission::UserRead, current_grant)
             .inputs([
                 employee_roles().shown_if(|scope| scope.current["sp_id"].is_null() && scope.current["corporate_id"].is_null()),
                 input::merchant("sp_id").shown_if(|scope| !scope.current["sp_id"].is_null()),
@@ -168,7 +168,7 @@ fn user_tasks() -> Vec<Task> {
     ]
 }
 
-fn grant_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_grant(state: &State, link: &Fields) -> Option<Value> {
     let grant = &state.staff_user(link.get("id").parse().ok()?)?.grant;
     Some(json!({
         "roles": grant.roles.iter().map(|role| role.name()).collect::<Vec<_>>(),
@@ -226,7 +226,7 @@ fn channel() -> Input {
     choice("id", "渠道", "Channel", options)
 }
 
-fn channel_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_channel(state: &State, link: &Fields) -> Option<Value> {
     let created = &state.token(link.get("id").parse().ok()?)?.created;
     let Holder::Channel { daily_cash_limit } = created.holder else { return None };
     let limit = daily_cash_limit.is_positive().then(|| daily_cash_limit.to_string());
@@ -241,7 +241,7 @@ fn check_name_is_free(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormErr
 }
 
 fn keep_channel_terms(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
-    let terms = scope.request.read_local(Permission::UserRead, |state| channel_in_force(state, scope.link));
+    let terms = scope.request.read_local(Permission::UserRead, |state| current_channel(state, scope.link));
     let text = scope.lang.t("该渠道不存在或已被吊销。", "This channel does not exist, or was revoked.");
     let terms = terms.ok_or_else(|| FormError::new("", text, mpss_domain::Refusal::TokenNotFound.code()))?;
     for field in ["daily_limit", "from"] {
@@ -277,7 +277,7 @@ fn token_tasks() -> Vec<Task> {
             .inputs([new_name("渠道名称", "Name", "counter-7"), cash_limit(), validity(), sources()])
             .finish(check_name_is_free),
         replacing(Task::new("set_channel", "修改渠道", "Edit the channel"))
-            .edits_state(Permission::UserRead, channel_in_force)
+            .edits_state(Permission::UserRead, current_channel)
             .inputs([cash_limit(), sources(), validity().fresh()]),
         replacing(Task::new("set_channel", "更换令牌或续期", "Replace or renew the token").named("renew_channel"))
             .replaces_nothing()

@@ -46,7 +46,8 @@ struct Prize {
 
 /// Adds the facts of the record `id`.
 pub(super) async fn add(page: &mut PageBuilder<'_>, kind: Kind, id: &str) -> Result<(), ApiProblem> {
-    let (api, lang) = (page.request.api(), page.layout.lang);
+    let api = page.request.api();
+    let lang = page.layout.lang;
     let statement =
         |id: &str| Cell::text(lang.t("查看交易明细", "Show the statement")).link(format!("{ACCOUNTS}/{id}"));
     let status = lang.t("状态", "Status");

@@ -94,7 +94,8 @@ pub(crate) async fn lines(request: &PageRequest, account: &str) -> Result<Statem
         let error = || invalid(name, "请选择日期，如 2026-12-26。", "Choose a date, such as 2026-12-26.");
         request.query.non_empty(name).map(|text| BusinessDay::parse_lenient(text).ok_or_else(error)).transpose()
     };
-    let (first, last) = (day("from")?, day("until")?);
+    let first = day("from")?;
+    let last = day("until")?;
     if first.zip(last).is_some_and(|(first, last)| last < first) {
         return Err(invalid("until", "结束日期不能早于开始日期。", "The end date must not be before the start date."));
     }

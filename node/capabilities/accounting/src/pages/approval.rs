@@ -39,7 +39,7 @@ pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<De
         about(console.party_at(AGREEMENTS, party).caption(id))
     };
     let titled = |zh: &'static str, en: &'static str| about(Cell::text(console.t(zh, en)));
-    // The first day of the terms in force is no term that changes.
+    // The first day of the current terms is no term that changes.
     let dated = |party: &Counterparty, day: BusinessDay| {
         let remark =
             if day < console.today() { console.t("追溯适用于以往日期", "Also for past days") } else { "" };

@@ -27,12 +27,12 @@ pub(super) fn task() -> Task {
     );
     Task::new("set_agreement", "修改协议", "Edit agreement")
         .subject(input::choice("counterparty", "签约方", "Counterparty", counterparties(has_agreement)))
-        .edits_state(Permission::AccountingRead, terms_in_force)
+        .edits_state(Permission::AccountingRead, current_terms)
         .preface(|page, scope| {
             explain_origin(page, scope);
             add_grade_proposal(page, scope);
         })
-        // Accepting the defaults is a change if no agreement is in force.
+        // Accepting the defaults is a change if there is no agreement.
         .inputs([input::fixed("is_agreed", json!(true)).local()])
         .inputs([settlement(), limits(), channel_fees(), files(), differences(), invoices()])
         .inputs(first_day)
@@ -45,7 +45,7 @@ pub(super) fn task() -> Task {
 }
 
 /// Returns the terms of the link's day, or else of today, with their origin.
-fn terms_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_terms(state: &State, link: &Fields) -> Option<Value> {
     let party: Counterparty = link.get("counterparty").parse().ok()?;
     let today = state.open_day();
     let day = schedule::shown_day(link, today);
@@ -73,7 +73,7 @@ fn explain_origin(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
     schedule::explain(page, scope, "set_agreement", "counterparty");
 }
 
-/// States the terms that a merchant's risk grade proposes, unless they are in force.
+/// States the terms that a merchant's risk grade proposes, unless they are active.
 fn add_grade_proposal(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
     let Ok(Counterparty::Sp(sp)) = scope.link.get("counterparty").parse() else { return };
     let proposal = scope.request.read_local(Permission::SpRead, |state| {

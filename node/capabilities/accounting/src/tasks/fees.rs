@@ -39,7 +39,7 @@ pub(super) fn task() -> Task {
     );
     Task::new("set_fee_plan", "修改费率", "Edit fees")
         .subject(input::merchant("id"))
-        .edits_state(Permission::AccountingRead, fees_in_force)
+        .edits_state(Permission::AccountingRead, current_fees)
         .reshaped(to_form, to_terms)
         .preface(explain_origin)
         .inputs([input::group("基本费率", "General fee", general), exceptions])
@@ -109,7 +109,7 @@ fn scopes() -> Options {
 }
 
 /// Returns the fees of the link's day, or else of tomorrow, which is the first day that can change.
-fn fees_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_fees(state: &State, link: &Fields) -> Option<Value> {
     let sp = state.sp(link.get("id").parse().ok()?)?.id;
     let tomorrow = state.open_day().next();
     let day = schedule::shown_day(link, tomorrow);

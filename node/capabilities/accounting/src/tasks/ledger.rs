@@ -87,12 +87,12 @@ pub(super) fn chart_row() -> Task {
             "请填写公司财务系统中的编码和名称。此后导出的凭证都使用新的值，以往期间的也不例外。",
             "Enter those of the company's books. All later exports use them, also of past periods.",
         )
-        .edits_state(Permission::AccountingRead, row_in_force)
+        .edits_state(Permission::AccountingRead, current_row)
         .inputs([code, input::text("ledger_name", "科目名称", "Name").chars_max(64).local()])
         .finish(write_row)
 }
 
-fn row_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_row(state: &State, link: &Fields) -> Option<Value> {
     let account = link.get("account");
     let row = state.is_ledger_account(account).then(|| state.chart_account(account))?;
     Some(json!({ "ledger_code": row.code, "ledger_name": row.name }))

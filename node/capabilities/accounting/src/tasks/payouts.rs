@@ -19,7 +19,7 @@ pub(super) fn account() -> Task {
     );
     Task::new("set_payout_account", "修改收款账户", "Edit payout account")
         .subject(input::choice("counterparty", "收款方", "Payee", payees))
-        // The number in force is never shown.
+        // The current number is never shown.
         .replaces(|scope| {
             let payee = scope.link.get("counterparty").parse().ok()?;
             read(scope, |state| Some(state.payout_account_version(&payee).to_string()))

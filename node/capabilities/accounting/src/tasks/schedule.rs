@@ -54,7 +54,7 @@ pub(super) fn explain(page: &mut PageBuilder<'_>, scope: &Scope<'_>, task: &str,
     if let Some(day) = current["valid_from"].as_str().filter(|_| current["is_scheduled"] == true) {
         page.warning(&lang.t(
             format!("以下为已排定的、{day} 起适用的内容，不是现行内容。"),
-            format!("These are the terms scheduled for {day}, not those in force."),
+            format!("These are the terms scheduled for {day}, not the current ones."),
         ));
     }
     let Some(day) = current["scheduled_from"].as_str() else { return };

@@ -210,9 +210,9 @@ impl Entry {
             (PolicyType::List(item), PolicyValue::List(old), PolicyValue::List(new))
                 if !matches!(**item, PolicyType::Choice(_) | PolicyType::Integer(..)) =>
             {
-                let only_in = |all: &[PolicyValue], other: &[PolicyValue], verb: &str| {
+                let only_in = |all: &[PolicyValue], other: &[PolicyValue], prefix: &str| {
                     let own: Vec<_> = all.iter().filter(|value| !other.contains(value)).cloned().collect();
-                    (!own.is_empty()).then(|| format!("{verb}{}", self.text(lang, &PolicyValue::List(own))))
+                    (!own.is_empty()).then(|| format!("{prefix}{}", self.text(lang, &PolicyValue::List(own))))
                 };
                 let removed = only_in(old, new, lang.t("删除：", "Removed: "));
                 let added = only_in(new, old, lang.t("新增：", "Added: "));

@@ -32,7 +32,8 @@ fn add_entry() -> Task {
     ]);
     let msisdn = phone("msisdn", "手机号码", "Phone number")
         .hint("限本省号码；用户换号后仍然有效。", "A number of this province. The entry follows a change of number.");
-    let (all_zh, all_en) = ("适用于该客户在本省的全部号码。", "Covers all the person's numbers in this province.");
+    let all_zh = "适用于该客户在本省的全部号码。";
+    let all_en = "Covers all the person's numbers in this province.";
     let card = text("account_id", "银行卡的账户编号", "ID of the card's account").hint(
         "见该银行卡的交易明细页。适用于绑定该卡的全部号码。",
         "The card's statement shows it. The entry covers the card under every number.",

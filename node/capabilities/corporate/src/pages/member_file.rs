@@ -128,7 +128,8 @@ fn render(company: &Company<'_>, report: Option<&Report>, problem: Option<&ApiPr
 
 /// Returns the field with which staff choose the first month of a coverage.
 fn since_field(company: &Company<'_>) -> Field {
-    let (request, lang) = (company.request, company.lang);
+    let request = company.request;
+    let lang = company.lang;
     let previous = Month::at(LogTime(request.portal.now_ms())).minus(1).to_string();
     let months = [("", lang.t("本月", "This month")), (previous.as_str(), lang.t("上月", "Last month"))];
     Field::select("since", lang.t("生效月份", "Since"), months).value(request.form.get("since"))

@@ -135,7 +135,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
     page.facts(vec![
         (lang.t("付费账户", "Payer account"), company.payer_cell(&coverage.payer_id)),
         (lang.t("代付规则", "Rule"), Cell::text(labels::rule(lang, coverage))),
-        (lang.t("现行规则生效月份", "Rule in force since"), Cell::text(&coverage.since)),
+        (lang.t("现行规则生效月份", "Rule active since"), Cell::text(&coverage.since)),
         (lang.t("状态", "Status"), labels::coverage_status(lang, coverage)),
     ]);
     page.section(lang.t("近三个月的代付", "Covered in the last three months"), use_table(lang, &coverage.used));

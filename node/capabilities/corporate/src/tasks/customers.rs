@@ -121,7 +121,7 @@ fn admit() -> Task {
         .then(|response| Some(format!("{CORPORATE}/{}", response["corporate_id"].as_str()?)))
 }
 
-/// A mandate is a new contract, and the account number in force is secret. The link proposes the bank.
+/// A mandate is a new contract, and the current account number is secret. The link proposes the bank.
 fn replace_mandate() -> Task {
     of_customer("replace_corporate_mandate", "变更托收银行账户", "Replace the bank account")
         .intro(
@@ -146,7 +146,7 @@ fn replace_mandate() -> Task {
         .inputs(mandate(""))
 }
 
-/// The number in force is masked, so the form shows it beside an empty field.
+/// The current number is masked, so the form shows it beside an empty field.
 fn replace_contact() -> Task {
     of_customer("replace_corporate_contact", "变更联系人", "Replace the contact")
         .intro("原联系人将收到短信通知。", "The previous contact is told by SMS.")
@@ -165,7 +165,7 @@ fn renew_document() -> Task {
     let kinds = Options::of::<DocumentKind>();
     of_customer("renew_corporate_document", "添加或更新证照", "Add or renew a document")
         .subject(choice("document.kind", "证照", "Document", kinds))
-        .edits_state(Permission::CorporateRead, document_in_force)
+        .edits_state(Permission::CorporateRead, current_document)
         .inputs([
             text("document.number", "证照编号", "Document number"),
             day("document.valid_until", "有效期至", "Valid until")
@@ -176,7 +176,7 @@ fn renew_document() -> Task {
         .omit(["document.sha256"])
 }
 
-fn document_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_document(state: &State, link: &Fields) -> Option<Value> {
     let customer = state.corporate_customer(link.get("id").parse().ok()?)?;
     let document = customer.documents.iter().find(|document| document.kind.name() == link.get("document.kind"))?;
     Some(json!({ "document": document_response(document) }))

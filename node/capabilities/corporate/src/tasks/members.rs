@@ -25,8 +25,8 @@ pub(super) fn tasks() -> Vec<Task> {
                 "新规则自本月话费起取代现行规则，成员将收到短信通知。由“全额”改为其他规则会减少代付，超出部分由成员自付。",
                 "The rule replaces the current one from this month's bill, and the member is told by SMS. Another rule may cover less than the whole bill, and the member pays the rest.",
             )
-            .preface(|page, scope| add_member(page, scope, rule_in_force(scope)))
-            .edits_from("/v1/corporate-customers/{id}/members/{msisdn}", terms_in_force)
+            .preface(|page, scope| add_member(page, scope, current_rule(scope)))
+            .edits_from("/v1/corporate-customers/{id}/members/{msisdn}", current_terms)
             .inputs([payer("payer_id"), rule(), since()])
             .done("代付规则已保存。", "The member's rule was saved."),
         of_member("remove_member", "移除成员", "Remove member")
@@ -98,7 +98,7 @@ fn add_member(page: &mut PageBuilder<'_>, scope: &Scope<'_>, rule: Option<String
 }
 
 /// Returns the member's current rule in words.
-fn rule_in_force(scope: &Scope<'_>) -> Option<String> {
+fn current_rule(scope: &Scope<'_>) -> Option<String> {
     let current = scope.current;
     let kind = serde_json::from_value(current["rule"].clone()).ok()?;
     let amount = serde_json::from_value(current["amount"].clone()).ok();
@@ -106,7 +106,7 @@ fn rule_in_force(scope: &Scope<'_>) -> Option<String> {
     Some(labels::terms(scope.lang, kind, amount, &items))
 }
 
-fn terms_in_force(member: &Value) -> Value {
+fn current_terms(member: &Value) -> Value {
     json!({ "payer_id": member["payer_id"], "rule": member["rule"], "amount": member["amount"], "items": member["items"] })
 }
 

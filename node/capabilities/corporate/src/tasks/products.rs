@@ -39,7 +39,7 @@ pub(super) fn tasks() -> Vec<Task> {
             .finish(|body, scope| check_new(scope, body[PRODUCT].as_str().unwrap_or_default())),
         of_product("set_corporate_product", "修改集团产品", "Edit a product")
             .button("修改", "Edit")
-            .edits_state(Permission::CorporateRead, product_in_force)
+            .edits_state(Permission::CorporateRead, current_product)
             .inputs([name(), usual_method().shown_if(|scope| scope.current["is_covered"] != true)])
             .finish(|body, scope| {
                 keep_handset(body, scope);
@@ -103,7 +103,7 @@ fn check_new(scope: &Scope<'_>, number: &str) -> Result<(), FormError> {
     known.map_or(Ok(()), |()| Err(FormError::new(PRODUCT, text, ErrorCode::DuplicateField.code())))
 }
 
-fn product_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_product(state: &State, link: &Fields) -> Option<Value> {
     let product = state.corporate_product(link.get("id").parse().ok()?, link.get(PRODUCT).parse().ok()?).ok()?;
     Some(json!({
         "name": product.name,
@@ -113,10 +113,10 @@ fn product_in_force(state: &State, link: &Fields) -> Option<Value> {
     }))
 }
 
-/// Replaces a masked number that the user has left as it was by the number in force.
+/// Replaces a masked number that the user has left as it was by the current number.
 fn keep_handset(body: &mut Value, scope: &Scope<'_>) {
-    let in_force = read_product(scope, scope.link.get(PRODUCT), |product| product.method().handset());
-    if let Some(number) = in_force.filter(|number| body[HANDSET] == number.masked()) {
+    let current = read_product(scope, scope.link.get(PRODUCT), |product| product.method().handset());
+    if let Some(number) = current.filter(|number| body[HANDSET] == number.masked()) {
         body[HANDSET] = number.to_string().into();
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn tasks() -> Vec<Task> {
     vec![task]
 }
 
-/// Returns the cards of a file, without its header. The API judges each card.
+/// Returns the cards of a file, without its header. The API verifies each card.
 fn cards(file: &[u8]) -> Vec<Value> {
     // Cards are ASCII, so only a header can have another encoding.
     let text = String::from_utf8_lossy(file);

@@ -51,7 +51,7 @@ fn terms_json(terms: &Terms) -> Value {
     })
 }
 
-fn terms_in_force<'a>(state: &'a State, link: &Fields) -> Option<&'a Terms> {
+fn current_terms<'a>(state: &'a State, link: &Fields) -> Option<&'a Terms> {
     Some(state.listed_product(link.get("id").parse().ok()?)?.terms())
 }
 
@@ -94,7 +94,7 @@ fn term_tasks() -> Vec<Task> {
                 "修改后商品暂停销售，须重新审核并上架；仅延长发货时限的除外。已有订单不受影响。",
                 "The product goes off sale until it is reviewed and published again, unless you only extend the timeout. Existing orders keep their terms.",
             )
-            .edits_state(Permission::SpRead, |state, link| terms_in_force(state, link).map(terms_json))
+            .edits_state(Permission::SpRead, |state, link| current_terms(state, link).map(terms_json))
             .inputs(term_inputs())
             .finish(check_price)
             .done(
@@ -105,7 +105,7 @@ fn term_tasks() -> Vec<Task> {
             .replaces_nothing()
             .finish(|body, scope| {
                 let terms = read_of_merchant(scope, |state| {
-                    terms_in_force(state, scope.link).map(|terms| (terms.sp, terms_json(terms)))
+                    current_terms(state, scope.link).map(|terms| (terms.sp, terms_json(terms)))
                 });
                 let text = scope.lang.t("该商品不存在或已删除。", "This product does not exist, or was deleted.");
                 let id = body["id"].take();
@@ -136,7 +136,7 @@ fn status_tasks() -> Vec<Task> {
     ]
 }
 
-fn draw_in_force(state: &State, link: &Fields) -> Option<Value> {
+fn current_draw(state: &State, link: &Fields) -> Option<Value> {
     let draw = state.draw_of_product(link.get("id").parse().ok()?)?;
     Some(json!({ "draw_id": draw.id.to_string(), "closes_at": Timestamp::from(draw.closes_at) }))
 }
@@ -156,7 +156,7 @@ fn draw_tasks() -> Vec<Task> {
         task("set_draw", "修改截止时间", "Change the closing time")
             .named("move_draw_close")
             .intro("提前截止立即生效；延后须经财务复核。", "An earlier time applies at once. Finance must approve a later one.")
-            .edits_state(Permission::SpRead, draw_in_force)
+            .edits_state(Permission::SpRead, current_draw)
             .inputs([closes_at()])
             .done("截止时间已修改。", "The closing time was changed."),
         task("cancel_draw", "取消期次", "Cancel a draw")

@@ -33,7 +33,8 @@ pub fn add_caller_status(page: &mut PageBuilder<'_>, msisdn: Msisdn) {
 
 /// Adds, for agents of the home province, a button for each step that is possible now.
 pub fn add_tasks(page: &mut PageBuilder<'_>, msisdn: Msisdn, status: &RecoveryResponse) {
-    let (request, lang) = (page.request, page.layout.lang);
+    let request = page.request;
+    let lang = page.layout.lang;
     if request.read_local(Permission::IdentityCheck, |state| state.subscriber(msisdn).map(drop)).is_none() {
         return;
     }
@@ -47,7 +48,8 @@ pub fn add_tasks(page: &mut PageBuilder<'_>, msisdn: Msisdn, status: &RecoveryRe
         ("unlock_password", check.is_some() && status.password_locked_until.is_some()),
         ("verify_in_person", check.is_some_and(|check| check.outlet.is_some())),
     ];
-    let (number, back) = (msisdn.to_string(), page.layout.here.clone());
+    let number = msisdn.to_string();
+    let back = page.layout.here.clone();
     let possible = tasks.into_iter().filter(|(_, is_possible)| *is_possible);
     let mut links: Vec<_> =
         possible.filter_map(|(task, _)| request.task_link(task, &back, &[("msisdn", &number)])).collect();

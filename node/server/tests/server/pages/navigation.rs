@@ -118,7 +118,8 @@ async fn buttons_of_a_start_page_and_links_of_a_roles_articles_open_for_that_rol
 #[tokio::test(start_paused = true)]
 async fn staff_articles_are_shown_only_to_their_roles() {
     let (mut site, _) = site().await;
-    let (article, search) = ("/help/replace-a-node", "/help?q=replace+node");
+    let article = "/help/replace-a-node";
+    let search = "/help?q=replace+node";
     let page = site.staff_user("wei").await.assert_contains(search, &[article]).await;
     assert!(!page.contains("/help/bank-card"), "{page}");
     site.staff_user("wei").await.assert_contains(article, &["<a href=\"/cluster\">"]).await;
@@ -156,7 +157,8 @@ async fn every_page_of_the_console_shows_the_sign_in_form_that_leads_back_to_it(
 #[tokio::test(start_paused = true)]
 async fn link_survives_a_wrong_password_an_expired_form_and_an_expired_session() {
     let (site, _) = site().await;
-    let (link, form) = ("/operator/approvals?id=M1", "/operator/sign-in");
+    let link = "/operator/approvals?id=M1";
+    let form = "/operator/sign-in";
     let mut browser = site.browser();
     let wrong = browser.submit(link, form, &[("name", "chen"), ("password", "wrong"), ("mpss-next", link)]).await;
     assert_eq!(wrong.field("mpss-next"), link);
@@ -188,11 +190,13 @@ async fn wallet_link_shows_the_sign_in_form_and_then_its_page() {
     let mut site = Site::open().await;
     site.switch_to_production();
     site.node.open(local(1), Money::yuan(1)).await;
-    let (mut browser, link) = (site.browser(), "/orders?before=2026-01-01");
+    let mut browser = site.browser();
+    let link = "/orders?before=2026-01-01";
     let form = browser.get(link).await;
     form.assert_error(401, "not_signed_in");
     assert!(form.text.contains("name=\"payment_password\""), "{}", form.text);
-    let (number, next) = (local(1).to_string(), form.field("mpss-next"));
+    let number = local(1).to_string();
+    let next = form.field("mpss-next");
     let fields = [("msisdn", number.as_str()), ("payment_password", TEST_PASSWORD), ("mpss-next", &next)];
     assert_eq!(browser.submit(link, "/sign-in", &fields).await.location, link);
 }

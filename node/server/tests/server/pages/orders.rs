@@ -28,7 +28,8 @@ async fn buy(buyer: &mut Browser<'_>, product: ProductId, is_accepted: bool) -> 
 #[tokio::test(start_paused = true)]
 async fn refused_order_is_explained_to_staff_its_merchant_and_its_buyer() {
     let (site, sp) = site().await;
-    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let product = publish(&site, sp).await;
+    let mut buyer = site.signed_in(1).await;
     let (refused, delivered) = (buy(&mut buyer, product, false).await, buy(&mut buyer, product, true).await);
     let (cause, number) = ("refused to deliver", local(1).to_string());
 
@@ -101,7 +102,8 @@ async fn order_page_shows_the_remaining_records_when_either_province_is_down() {
 #[tokio::test(start_paused = true)]
 async fn incident_of_500_pasted_orders_is_refunded_after_one_approval() {
     let (site, sp) = site().await;
-    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let product = publish(&site, sp).await;
+    let mut buyer = site.signed_in(1).await;
     let (reversed, delivered) = (buy(&mut buyer, product, false).await, buy(&mut buyer, product, true).await);
     let mut agent = site.staff_user("mei").await;
 
@@ -129,7 +131,8 @@ async fn incident_of_500_pasted_orders_is_refunded_after_one_approval() {
 #[tokio::test(start_paused = true)]
 async fn partial_refund_names_its_limit_its_order_and_its_checker() {
     let (site, sp) = site().await;
-    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let product = publish(&site, sp).await;
+    let mut buyer = site.signed_in(1).await;
     let order = buy(&mut buyer, product, true).await;
     let form = format!("/tasks/refund_order?id={order}");
     let mut agent = site.staff_user("mei").await;
@@ -154,7 +157,8 @@ async fn partial_refund_names_its_limit_its_order_and_its_checker() {
 #[tokio::test(start_paused = true)]
 async fn operator_is_told_who_opens_orders_and_sees_no_buyer() {
     let (site, sp) = site().await;
-    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let product = publish(&site, sp).await;
+    let mut buyer = site.signed_in(1).await;
     let order = buy(&mut buyer, product, true).await;
     let mut operator = site.staff_user("wei").await;
     let search = format!("{}?for={order}", mpss_pages::routes::SEARCH);
@@ -174,7 +178,8 @@ fn link_with(page: &str, parts: &[&str]) -> (String, String) {
 #[tokio::test(start_paused = true)]
 async fn figures_lead_to_their_orders_and_each_role_sees_only_its_part() {
     let (site, sp) = site().await;
-    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let product = publish(&site, sp).await;
+    let mut buyer = site.signed_in(1).await;
     let refused = [buy(&mut buyer, product, false).await, buy(&mut buyer, product, false).await];
     let sold = buy(&mut buyer, product, true).await.to_string();
     let others = site.node.paying_order(site.node.product(Scope::Roaming).await).await.to_string();
@@ -219,7 +224,8 @@ async fn figures_lead_to_their_orders_and_each_role_sees_only_its_part() {
 #[tokio::test(start_paused = true)]
 async fn orders_selected_in_the_list_are_counted_and_summed_before_their_refund() {
     let (site, sp) = site().await;
-    let (product, mut buyer) = (publish(&site, sp).await, site.signed_in(1).await);
+    let product = publish(&site, sp).await;
+    let mut buyer = site.signed_in(1).await;
     let sold = [buy(&mut buyer, product, true).await, buy(&mut buyer, product, true).await];
     let refused = buy(&mut buyer, product, false).await;
     let mut agent = site.staff_user("mei").await;

@@ -28,7 +28,7 @@ async fn form_lists_the_fields_that_its_link_has_filled_in() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn forged_values_in_force_are_refused() {
+async fn forged_current_values_are_refused() {
     let (site, _) = site().await;
     let mut merchant = site.staff_user("zhu").await;
     let form = merchant.open_form("/tasks/create_token").await;

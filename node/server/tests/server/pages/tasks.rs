@@ -17,7 +17,7 @@ use super::forms::{Control, HtmlForm, between};
 use super::staff::site;
 use super::*;
 
-const UNCHANGED: &str = "already in force, so nothing was submitted";
+const UNCHANGED: &str = "already active, so nothing was submitted";
 /// A user of each role that makes changes, and one that may approve them.
 const MAKERS: [&str; 9] = ["cai", "wei", "hua", "an", "chen", "gui", "guo", "zhu", "mei"];
 const CHECKERS: [&str; 7] = ["jin", "yun", "lin", "bao", "tao", "yan", "min"];
@@ -89,8 +89,8 @@ async fn agree_for_all_merchants(site: &Site) {
     assert_eq!(site.node.propose(Command::SetAgreement(terms.into())).await.outcome, Outcome::Done);
 }
 
-/// Returns the values in force that `form` shows; null if there are none.
-fn in_force(form: &HtmlForm) -> Value {
+/// Returns the current values that `form` shows; null if there are none.
+fn current_values(form: &HtmlForm) -> Value {
     let (values, _mac) = form.value("opened").split_once('.').unwrap();
     serde_json::from_slice(&BASE64URL_NOPAD.decode(values.as_bytes()).unwrap()).unwrap()
 }
@@ -133,7 +133,7 @@ impl Editor<'_> {
         let reason: Vec<_> =
             form.controls.iter().filter(|control| control.name == "reason").map(|_| ("reason", "test")).collect();
         let response = self.maker.send_form(&form, &reason).await;
-        let is_same = in_force(&self.maker.open_form(link).await) == in_force(&form);
+        let is_same = current_values(&self.maker.open_form(link).await) == current_values(&form);
         if !response.text.contains(UNCHANGED) || !site.pending_requests().is_empty() || !is_same {
             let alert = between(&response.text, "role=\"alert\"", "</p>");
             self.faults.push(format!("{link} is not unchanged: {} {alert:?}", response.status));
@@ -187,8 +187,8 @@ impl Editor<'_> {
                 let changes = [(name.as_str(), value.as_str()), ("reason", "test")];
                 let response = self.maker.send_form(&form, &changes[..1 + usize::from(has_reason)]).await;
                 let recorded = self.approve(link).await;
-                let before = in_force(&std::mem::replace(&mut form, self.maker.open_form(link).await));
-                let shown = ApprovalChange::between([&before, &in_force(&form)]);
+                let before = current_values(&std::mem::replace(&mut form, self.maker.open_form(link).await));
+                let shown = ApprovalChange::between([&before, &current_values(&form)]);
                 if response.status.is_client_error() || response.text.contains(UNCHANGED) {
                     assert!(shown.is_empty() && recorded.is_none(), "{link} {name}");
                     self.refusals.push(format!("{name}={value}: {:?}", between(&response.text, "data-code=\"", "\"")));
@@ -246,7 +246,7 @@ async fn check_edits(site: &Site, records: &[String], is_wanted: impl Fn(&Task) 
                     continue;
                 }
                 let form = page.text.contains(" name=\"opened\"").then(|| HtmlForm::of(&page.text));
-                if let Some(form) = form.filter(|form| !in_force(form).is_null()) {
+                if let Some(form) = form.filter(|form| !current_values(form).is_null()) {
                     let subject: Vec<_> = record
                         .split('&')
                         .filter(|pair| form.fields().iter().any(|(name, _)| pair.starts_with(&format!("{name}="))))

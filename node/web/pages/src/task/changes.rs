@@ -171,7 +171,7 @@ impl Task {
     }
 }
 
-/// Returns `true` for the number of a version that follows the one in force, which tells a person nothing.
+/// Returns `true` for the number of a version that follows the current one, which tells a person nothing.
 fn is_next_version(change: &ApprovalChange) -> bool {
     let number = |text: &str| if text.is_empty() { Some(0) } else { text.parse::<u64>().ok() };
     change.field == "version"

@@ -28,7 +28,7 @@ pub(super) struct Controls<'a> {
 }
 
 impl Controls<'_> {
-    /// Returns the fields of `inputs`, whose values in force are in `document`.
+    /// Returns the fields of `inputs`, whose current values are in `document`.
     pub(super) fn fields(&self, inputs: &[Input], prefix: &str, document: &Value) -> Vec<Field> {
         let shown = inputs.iter().filter(|input| input.is_shown(&self.scope));
         let shown = shown.filter(|input| !matches!(input.kind, Kind::Hidden | Kind::Fixed(_)));
@@ -39,7 +39,7 @@ impl Controls<'_> {
         let lang = self.scope.lang;
         let key = format!("{prefix}{}", input.key);
         let mut text = input.entered(self.texts, &key);
-        let in_force = elements(get(document, &input.name));
+        let current = elements(get(document, &input.name));
         let blank = input.blank.as_ref().map_or("", |blank| blank.get(lang));
         let mut hint = input.hint.as_ref().map_or("", |hint| hint.get(lang)).to_owned();
         let select = |options: options::Labelled, text: &str| {
@@ -73,9 +73,9 @@ impl Controls<'_> {
             Kind::YesNo | Kind::Switch => {
                 select(["true", "false"].map(|value| (value.to_owned(), input.words(lang, value))).into(), &text)
             }
-            Kind::Checkboxes(options) => Control::Checkboxes(options.offered(&self.scope, &in_force)),
+            Kind::Checkboxes(options) => Control::Checkboxes(options.offered(&self.scope, &current)),
             Kind::Choice(options) => {
-                let offered = options.offered(&self.scope, &in_force);
+                let offered = options.offered(&self.scope, &current);
                 let chosen = options::find(&offered, &text).cloned();
                 let found =
                     if chosen.is_none() && !text.is_empty() { options::search(&offered, &text) } else { Vec::new() };
@@ -122,8 +122,8 @@ impl Controls<'_> {
         let chosen = input.text_of(get(document, &input.name));
         input.branches.iter().fold(field, |field, branch| {
             // A field of several branches may mean something else in each.
-            let in_force = if branch.applies_to(&chosen) { document } else { &Value::Null };
-            field.branch(&branch.values, self.fields(&branch.inputs, prefix, in_force))
+            let current = if branch.applies_to(&chosen) { document } else { &Value::Null };
+            field.branch(&branch.values, self.fields(&branch.inputs, prefix, current))
         })
     }
 

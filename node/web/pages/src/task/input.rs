@@ -264,12 +264,12 @@ impl Input {
         Self { is_integer: true, ..self }
     }
 
-    /// Sets the value, as the API writes it, with which the input starts if none is in force.
+    /// Sets the value, as the API writes it, with which the input starts if there is no current one.
     pub fn initial(self, initial: Value) -> Self {
         Self { initial, ..self }
     }
 
-    /// Marks an input of an edit that has no value in force and is no change by itself, such as a reason. A link can
+    /// Marks an input of an edit that has no current value and is no change by itself, such as a reason. A link can
     /// fill in no other input of an edit.
     pub fn fresh(self) -> Self {
         Self { is_fresh: true, ..self }
@@ -338,7 +338,7 @@ impl Input {
         self.condition.as_ref().is_none_or(|condition| condition(scope))
     }
 
-    /// Returns `true` if the form starts from the value in force.
+    /// Returns `true` if the form starts from the current value.
     pub(super) const fn is_prefilled(&self) -> bool {
         !self.is_fresh
             && !matches!(self.kind, Kind::Secret | Kind::File | Kind::Attachment | Kind::Hidden | Kind::Fixed(_))

@@ -1,7 +1,7 @@
 //! The tasks that staff do in the console (decision 0418).
 //!
 //! A capability declares each [`Task`]: the operation of the API that it requests, the [inputs](input) that a person
-//! sees, and the source of the values in force. The same declaration renders the form, reads it, and describes the
+//! sees, and the source of the current values. The same declaration renders the form, reads it, and describes the
 //! change to the checker.
 
 use axum::response::Response;
@@ -62,7 +62,7 @@ pub struct Scope<'a> {
     pub lang: Lang,
     /// The task's subjects and hidden inputs, as the link gave them.
     pub link: &'a Fields,
-    /// The values in force; null if there are none.
+    /// The current values; null if there are none.
     pub current: &'a Value,
     /// The record that the task [reads](Task::reads); null if it is not available.
     pub record: &'a Value,
@@ -74,7 +74,7 @@ impl<'a> Scope<'a> {
     }
 }
 
-/// The source of the values in force.
+/// The source of the current values.
 enum Source {
     /// The response to a GET of this path, or else of the operation's.
     Response(Option<&'static str>, fn(&Value) -> Value),
@@ -205,7 +205,7 @@ impl Task {
         Self { explanation: Some(explanation), ..self }
     }
 
-    /// States that a PUT or PATCH has no values in force to start from, for example because they are secret.
+    /// States that a PUT or PATCH has no current values to start from, for example because they are secret.
     pub fn replaces_nothing(self) -> Self {
         Self { replaces_nothing: true, ..self }
     }
@@ -216,7 +216,7 @@ impl Task {
         Self { replaced: Some(replaced), ..self.replaces_nothing() }
     }
 
-    /// Leaves these values in force out of the request.
+    /// Leaves these current values out of the request.
     pub fn omit(mut self, names: impl IntoIterator<Item = &'static str>) -> Self {
         self.omitted.extend(names);
         self
@@ -227,7 +227,7 @@ impl Task {
         Self { shapes: Some([to_form, to_api]), ..self }
     }
 
-    /// Sends the `version` in force. By default, a request has the next one if it needs any.
+    /// Sends the current `version`. By default, a request has the next one if it needs any.
     pub fn version_as_read(self) -> Self {
         Self { keeps_version: true, ..self }
     }
@@ -291,7 +291,7 @@ impl Task {
         self.title.get(lang)
     }
 
-    /// Returns `true` if the form starts from the values in force.
+    /// Returns `true` if the form starts from the current values.
     pub const fn is_edit(&self) -> bool {
         self.source.is_some()
     }

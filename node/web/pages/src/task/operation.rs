@@ -229,7 +229,7 @@ impl Task {
             faults.push("the files do not fit the request's body".to_owned());
         }
         if matches!(operation.method, "PUT" | "PATCH") && self.source.is_none() && !self.replaces_nothing {
-            faults.push("the form replaces values, but does not start from those in force".to_owned());
+            faults.push("the form replaces values, but does not start from the current ones".to_owned());
         }
         self.operation = operation;
         faults

@@ -224,10 +224,10 @@ impl Options {
         (self.lookup)(scope, value).unwrap_or_else(|| value.to_owned())
     }
 
-    /// Returns the options, including the values `in_force`. Equal labels are followed by their values.
-    pub(super) fn offered(&self, scope: &Scope<'_>, in_force: &[String]) -> Labelled {
+    /// Returns the options, including the `current` values. Equal labels are followed by their values.
+    pub(super) fn offered(&self, scope: &Scope<'_>, current: &[String]) -> Labelled {
         let mut all = (self.list)(scope);
-        for value in in_force.iter().filter(|value| !value.is_empty()) {
+        for value in current.iter().filter(|value| !value.is_empty()) {
             if !all.iter().any(|(known, _)| known == value) {
                 all.push((value.clone(), self.label(scope, value)));
             }

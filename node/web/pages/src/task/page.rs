@@ -28,13 +28,13 @@ use crate::routes::PENDING_APPROVALS;
 use crate::routes::TASKS;
 use crate::upload::{FILE, Upload};
 
-/// The hidden field with the values in force when the form was opened.
+/// The hidden field with the current values when the form was opened.
 const OPENED: &str = "opened";
 /// The hidden field with a MAC of the value that the form was opened to replace.
 const REPLACED: &str = "replaced";
 /// The field in which the user names a subject.
 const FIND: &str = "find";
-/// The error code of a form whose values in force are no longer those with which it was opened.
+/// The error code of a form whose current values are no longer those with which it was opened.
 const CHANGED_MEANWHILE: &str = "changed_meanwhile";
 /// Maximum size of an attachment, in bytes.
 const FILE_BYTES_MAX: usize = 10 << 20;
@@ -210,7 +210,7 @@ impl Task {
         values.filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned()))).collect()
     }
 
-    /// Returns `true` if a link may fill in `input`. In an edit, its value would pass for the one in force, and the
+    /// Returns `true` if a link may fill in `input`. In an edit, its value would pass for the current one, and the
     /// link's author could then approve a change that the maker has not noticed.
     const fn takes_proposal(&self, input: &Input) -> bool {
         !matches!(input.kind, Kind::Rows(_) | Kind::Secret) && (input.is_fresh || !self.is_edit())
@@ -222,7 +222,7 @@ impl Task {
         format!("{values}.{}", request.portal.session_keys.values_mac(&self.id, values))
     }
 
-    /// Returns `true` if all values in force that the form carries come from this task's page. They are used without
+    /// Returns `true` if all current values that the form carries come from this task's page. They are used without
     /// checks or limits.
     fn has_authentic_values(&self, request: &PageRequest) -> bool {
         let mut carried = request.form.without("").filter(|(name, _)| *name == OPENED || is_origin_key(name));
@@ -247,7 +247,7 @@ impl Task {
             .is_some_and(|user| !user.is_external() || self.subjects.first().is_some_and(is_known))
     }
 
-    /// Returns the values in force in the shape of the form; null if there are none.
+    /// Returns the current values in the shape of the form; null if there are none.
     async fn current(&self, request: &PageRequest, link: &Fields) -> Result<Value, ApiProblem> {
         let values = match &self.source {
             None => Value::Null,
@@ -330,7 +330,7 @@ impl Task {
 /// The state of a form.
 struct Shown {
     texts: Fields,
-    /// The values in force that the user has seen.
+    /// The current values that the user has seen.
     opened: Value,
     status: StatusCode,
     errors: Vec<FormError>,
@@ -465,7 +465,7 @@ impl<'a> View<'a> {
             page.status(
                 lang.t(
                     "内容与现行的相同，未提交任何修改。",
-                    "These values are already in force, so nothing was submitted.",
+                    "These values are already active, so nothing was submitted.",
                 )
                 .to_owned(),
             );

@@ -40,12 +40,12 @@ pub(super) fn row_numbers(form: &Fields, key: &str) -> Vec<u16> {
     numbers.into_iter().collect()
 }
 
-/// Adds the texts of the controls of `inputs` that show `document`, which is null if nothing is in force.
+/// Adds the texts of the controls of `inputs` that show `document`, which is null if there are no current values.
 pub(super) fn fill(inputs: &[Input], prefix: &str, document: &Value, texts: &mut Texts) {
     for input in inputs {
         let key = format!("{prefix}{}", input.key);
         let stored = if input.is_prefilled() { get(document, &input.name) } else { &Value::Null };
-        // An optional value that is absent is in force too.
+        // An optional value that is absent is a current value too.
         let is_unset = stored.is_null() && (document.is_null() || !input.is_optional || input.is_fresh);
         let value = if is_unset { &input.initial } else { stored };
         let text = input.text_of(value);
@@ -280,12 +280,12 @@ impl Input {
             Kind::Switch => Ok(if self.parse(lang, &text)? == true { json!({}) } else { Value::Null }),
             Kind::Choice(options) => self.read_option(scope, &options.offered(scope, &elements(old)), &text),
             Kind::Checkboxes(options) => {
-                let in_force = elements(old);
-                let offered = options.offered(scope, &in_force);
+                let current = elements(old);
+                let offered = options.offered(scope, &current);
                 let mut seen = BTreeSet::new();
                 let mut chosen: Vec<_> = text.split(',').map(str::trim).filter(|value| seen.insert(*value)).collect();
-                // The values in force keep their order.
-                chosen.sort_by_key(|value| in_force.iter().take_while(|known| known != value).count());
+                // The current values keep their order.
+                chosen.sort_by_key(|value| current.iter().take_while(|known| known != value).count());
                 chosen.into_iter().map(|value| self.read_option(scope, &offered, value)).collect()
             }
             Kind::Lines(line) => {

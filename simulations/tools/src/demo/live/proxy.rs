@@ -83,7 +83,7 @@ struct Bar<'a> {
     start_url: &'a str,
     roles: Vec<RoleLink>,
     current: &'static str,
-    /// The label and the URL of the story's next step, for its roles and while it is under way.
+    /// The label and the URL of the story's next step, for its roles once it has begun.
     next_step: Option<(String, String)>,
     phone: Option<Phone>,
 }
@@ -228,8 +228,8 @@ impl Proxy {
         });
         let roles = web::role_links(&nation.role_urls, lang);
         let steps = story::steps(nation, lang);
-        let is_under_way = steps[0].is_done && story::CAST.contains(&self.role.key);
-        let next_action = is_under_way.then(|| steps.into_iter().find(|step| !step.is_done)?.action).flatten();
+        let has_begun = steps[0].is_done && story::CAST.contains(&self.role.key);
+        let next_action = has_begun.then(|| steps.into_iter().find(|step| !step.is_done)?.action).flatten();
         // A form of the start page cannot be sent from another origin.
         let next_step = next_action
             .map(|action| (action.label, if action.is_form { format!("{}/", nation.start_url) } else { action.url }));

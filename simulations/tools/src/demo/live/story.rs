@@ -23,7 +23,7 @@ use crate::demo::subscribers::PASSWORD;
 pub(super) const SEE_DEBIT: &str = "/story/debit";
 /// The path of the form that kills the leader.
 pub(super) const KILL_LEADER: &str = "/story/kill-leader";
-/// The keys of the roles that act in the story.
+/// The keys of the roles that take part in the story.
 pub(super) const CAST: [&str; 4] = ["traveller", "roaming", "agent", "supervisor"];
 /// The product that the story suggests.
 const PRODUCT: &str = "珠江夜游";

@@ -59,7 +59,7 @@ impl CounterpartyPath {
     }
 }
 
-/// The agreement with a counterparty. An omitted field keeps the value in force, which may be that of `sp:*` or
+/// The agreement with a counterparty. An omitted field keeps the current value, which may be that of `sp:*` or
 /// `agent:*`.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -1,4 +1,4 @@
-//! The policies by topic: the values in force with their origin, the scheduled changes and the history.
+//! The policies by topic: the current values with their origin, the scheduled changes and the history.
 
 use mpss_domain::policy::{
     Policies, PolicyAuthors, PolicyChange, PolicyKey, PolicySetting, PolicyValue, ScheduledPolicy,
@@ -63,7 +63,7 @@ fn is_of(topic: &Topic, key: &str) -> bool {
     policy_keys::find(key).is_some_and(|entry| entry.topic.id == topic.id)
 }
 
-/// The values in force, and their origins.
+/// The current values, and their origins.
 struct Values<'a> {
     lang: Lang,
     state: &'a State,
@@ -243,7 +243,7 @@ fn add_scheduled(page: &mut PageBuilder<'_>, values: &Values<'_>, is_wanted: imp
         page.panel(&lang.t(format!("将于 {at} 生效"), format!("Scheduled for {at}")), None, |page| {
             page.hint(&decided_by(lang, is_national, row.authors));
             let table = changes::table(request, &changes::against(&values.active, &row.settings));
-            page.table_or(table, lang.t("各项取值与现值相同。", "Its values are those in force."));
+            page.table_or(table, lang.t("各项取值与现值相同。", "Its values are the current ones."));
             if let Some(form) = cancel.filter(|_| may_cancel) {
                 let label = match row.is_declinable {
                     true => lang.t("本省不采用", "Decline"),

@@ -74,7 +74,7 @@ fn editing(task: Task, topic: &'static Topic, is_offered: fn(&str) -> bool) -> O
     }
     inputs.push(input::group("何时生效", "When", [active_from()]));
     // The form has the keys as its fields, and the request has them as a file.
-    let task = task.edits_state(Permission::BooksRead, values_in_force).reshaped(|values| values, |values| values);
+    let task = task.edits_state(Permission::BooksRead, current_values).reshaped(|values| values, |values| values);
     Some(task.inputs(inputs).finish(write_file))
 }
 
@@ -157,7 +157,7 @@ fn account_inputs() -> [Input; 4] {
 }
 
 /// Returns the values of all keys, nested by the parts of their names.
-fn values_in_force(state: &State, _: &Fields) -> Option<Value> {
+fn current_values(state: &State, _: &Fields) -> Option<Value> {
     let mut document = json!({});
     for row in state.policies().keys() {
         let entry = policy_keys::find(&row.key)?;

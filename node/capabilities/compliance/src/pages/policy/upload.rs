@@ -134,7 +134,7 @@ async fn render_check(request: &PageRequest, text: &str, status: StatusCode, err
     let count = check.changes.len();
     page.status(lang.t(
         format!("文件没有错误，有 {count} 项与现行策略不同。"),
-        format!("The file is valid. Settings that differ from those in force: {count}."),
+        format!("The file is valid. Settings that differ from the current ones: {count}."),
     ));
     let changed = check.changes.iter().filter_map(|change| {
         let before = policy_keys::parse_toml(&change.before)?;

@@ -183,7 +183,8 @@ async fn second_blocklist_entry_about_a_number_needs_a_confirmation() {
 #[tokio::test(start_paused = true)]
 async fn reports_without_an_operator_name_warn_about_it() {
     let site = open_site().await;
-    let (list, key) = ("/compliance/reports", "no name");
+    let list = "/compliance/reports";
+    let key = "no name";
     let unnamed = enter_next_month(&site).await;
     let named = enter_next_month(&site).await;
     site.staff_user("gui").await.assert_contains(list, &[key]).await;
@@ -201,7 +202,8 @@ async fn purchase_refused_by_the_blocklist_names_the_list_as_its_rule() {
     let site = open_site().await;
     let product = site.node.product(Scope::Local).await;
     site.node.open(local(1), Money::yuan(10)).await;
-    let (new, number) = ("/tasks/add_blocklist_entry", local(1).to_string());
+    let new = "/tasks/add_blocklist_entry";
+    let number = local(1).to_string();
     let fields =
         [("kind", "number"), ("msisdn", number.as_str()), ("mode", "debit"), ("days", "30"), ("reason", "review")];
     site.staff_user("gui").await.submit_offered(new, new, &fields).await;
@@ -265,7 +267,7 @@ async fn policy_file_is_checked_scheduled_and_cancelled_with_its_differences() {
     // The whole file makes the round trip through a form.
     let file = maker.assert_contains(&format!("{POLICY}/file"), &["deadline_days = 5"]).await;
     let file = file.replace("\ndeadline_days = 5\n", "\ndeadline_days = 7\n");
-    assert_has(&maker.upload(TRANSFER, &upload, &[], &file).await.text, &["those in force: 1.", &changes]);
+    assert_has(&maker.upload(TRANSFER, &upload, &[], &file).await.text, &["the current ones: 1.", &changes]);
     let day = site.node.context.replica.read(State::now).business_day().next().next();
     let (at, text) = (format!("{day}T09:30"), file.replace('\n', "\r\n"));
     let sent = maker.submit(TRANSFER, &changes, &[("text", &text), ("active_from", &at), ("purpose", "audit")]).await;
@@ -296,7 +298,7 @@ async fn checker_of_a_long_agreement_sees_the_added_and_removed_paragraphs() {
     officer.assert_contains("/compliance/agreements", &[new]).await;
     let stale = officer.open_form(new).await;
     let fields = [("text_zh", text.as_str()), ("text_en", "One."), ("changes_zh", "改写"), ("changes_en", "Rewritten")];
-    assert_has(&officer.send_form(&stale, &fields[2..]).await.text, &["already in force"]);
+    assert_has(&officer.send_form(&stale, &fields[2..]).await.text, &["already active"]);
     officer.edit(new, &fields).await;
     checker.approve_only_request(&["<mark>One.</mark>", ">Removed<", "Rewritten"]).await;
     officer.assert_contains("/compliance/agreements", &["version 2", ">Announced</span>", ">Active<"]).await;

@@ -16,7 +16,8 @@ async fn agent_reads_a_statement_between_two_days_with_names() {
     let title = site.node.context.replica.read(|state| state.product(product).unwrap().terms().title.to_string());
     let order = site.signed_in(1).await.buy(product).await;
     let today = site.node.context.replica.read(State::now).business_day();
-    let (mut agent, subscriber) = (site.staff_user("mei").await, format!("/service/subscribers/{}", local(1)));
+    let mut agent = site.staff_user("mei").await;
+    let subscriber = format!("/service/subscribers/{}", local(1));
     let statement = link_to(&agent.assert_contains(&subscriber, &[]).await, "/service/accounts/");
 
     refill_rate_limits().await;
@@ -51,7 +52,8 @@ async fn former_owners_balance_is_paid_to_the_wallet_of_a_number() {
     let ended = Command::RecordLineEvent(command::RecordLineEvent { msisdn: local(1), sequence: 1, event });
     assert_eq!(site.node.propose(ended).await.outcome, Outcome::Done);
 
-    let (mut agent, subscriber) = (site.staff_user("mei").await, format!("/service/subscribers/{}", local(1)));
+    let mut agent = site.staff_user("mei").await;
+    let subscriber = format!("/service/subscribers/{}", local(1));
     let owners = format!("{subscriber}/former-owners");
     agent.assert_contains(&subscriber, &[&owners]).await;
     let form = link_to(&agent.assert_contains(&owners, &["¥30.00"]).await, "/tasks/claim_balance");
