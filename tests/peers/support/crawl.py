@@ -58,7 +58,8 @@ def crawl(first_url, pages_per_shape=1):
         while queue:
             url, source = queue.popleft()
             response = session.get(url, timeout=TIMEOUT)
-            if not response.ok:
+            # A guest gets the sign-in form, which leads on to the page.
+            if not response.ok and not (response.status_code == 401 and 'name="mpss-next"' in response.text):
                 faults.setdefault(f"status {response.status_code} for {url}", source)
             if not response.ok or not response.headers.get("content-type", "").startswith("text/html"):
                 continue
