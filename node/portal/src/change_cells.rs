@@ -2,52 +2,25 @@
 
 use mpss_client::approvals::ApprovalChange;
 use mpss_corporate::pages::staff::approval as corporate;
-use mpss_domain::staff::Permission;
+use mpss_domain::accounting::balancing::Resolution;
+use mpss_domain::staff::{Permission, Role};
 use mpss_pages::builder::Cell;
 use mpss_pages::field_labels;
-use mpss_pages::labelled::{self, Selectable};
-use mpss_pages::labels::{label, province_name};
+use mpss_pages::labelled::{self, Labelled, Selectable};
+use mpss_pages::labels::{label, province_name, role_name};
 use mpss_pages::lang::Lang;
 use mpss_pages::terms::term;
 use mpss_routing::plan_file::operator_name;
 use mpss_values as values;
-use serde_json::Value;
-
-/// Returns `true` if a record changes the policy, whichever permission its keys need.
-pub(crate) fn is_policy_change(action: &str, about: &[String]) -> bool {
-    let is_policy =
-        about.first().is_some_and(|subject| ["policy-file", "accounting-policy"].contains(&subject.as_str()));
-    match Permission::from_name(action) {
-        Some(Permission::PolicySet | Permission::PolicyPublish) => true,
-        Some(Permission::AgreementSet) => is_policy,
-        _ => false,
-    }
-}
-
-/// Returns the title of an operation whose permission covers several, which its new values tell apart.
-pub(crate) fn operation_title(lang: Lang, action: &str, about: &[String], after: &Value) -> Option<&'static str> {
-    let has = |field: &str| after.get(field).is_some();
-    let (zh, en) = match Permission::from_name(action)? {
-        Permission::BlocklistSet if has("days") => ("加入黑名单", "Add to the blocklist"),
-        Permission::BlocklistSet if has("status") => ("移出黑名单", "Remove from the blocklist"),
-        Permission::AgreementSet => match about.first()?.as_str() {
-            _ if is_policy_change(action, about) => (Permission::PolicySet.rule().zh, Permission::PolicySet.rule().en),
-            "chart-of-accounts" => ("修改会计科目表", "Change the chart of accounts"),
-            _ if has("last_four") => ("修改收款账户", "Change a payout account"),
-            _ if has("general") => ("修改费率", "Change fees"),
-            _ if has("valid_from") => ("修改协议", "Change an agreement"),
-            _ if after.is_string() => ("修改文件格式", "Change a file layout"),
-            _ => return None,
-        },
-        _ => return None,
-    };
-    Some(lang.t(zh, en))
-}
 
 /// Returns one fact of the identity check that a request relies on, in words.
 fn identity_check(lang: Lang, change: &ApprovalChange) -> [Cell; 3] {
     let words = match (change.field.as_str(), change.after.as_str()) {
         ("outlet", name) => name.to_owned(),
+        // The old tier is recorded without a field.
+        ("", _) => {
+            return [lang.t("原实名等级", "Previous real-name tier"), "", label(lang, &change.before)].map(Cell::text);
+        }
         (_, "true") => lang.t("是", "Yes").to_owned(),
         (_, "false") => lang.t("否", "No").to_owned(),
         (_, names) => names.split(", ").map(|name| label(lang, name)).collect::<Vec<_>>().join(lang.t("、", ", ")),
@@ -112,8 +85,20 @@ fn import_label(lang: Lang, field: &str) -> &str {
     }
 }
 
+/// Returns a range of lost journal records, such as `offsets 1..2 between TIME and TIME`, in the language of the page.
+fn lost_range(lang: Lang, text: &str) -> String {
+    let words = [
+        ("the start of the journal", "流水起点"),
+        ("the end of the journal", "流水末尾"),
+        ("offsets ", "偏移量 "),
+        (" between ", "，时间 "),
+        (" and ", " 至 "),
+    ];
+    lang.t(words.iter().fold(text.to_owned(), |text, (en, zh)| text.replace(en, zh)), text.to_owned())
+}
+
 /// The fields whose values are names of the API.
-const CHOICES: [&str; 7] = ["action", "kind", "mode", "party", "reason", "severity", "status"];
+const CHOICES: [&str; 9] = ["action", "class", "kept_by", "kind", "mode", "party", "reason", "severity", "status"];
 
 /// The enumerations of those fields that [`label`] does not know.
 const TYPES: &[labelled::Options] = &[
@@ -157,19 +142,50 @@ const WORDS: &[(&str, &str, &str)] = &[
     ("major", "重要", "Major"),
     ("minor", "次要", "Minor"),
     ("warning", "提示", "Warning"),
+    ("upp", "统一支付平台", "UPP"),
+    ("asset", "资产", "Asset"),
+    ("liability", "负债", "Liability"),
+    ("equity", "所有者权益", "Equity"),
+    ("income", "收入", "Income"),
+    ("expense", "费用", "Expense"),
 ];
 
-/// Like [`term`], with words for booleans and for the values of [`CHOICES`].
+/// Returns the label of a value whose enumeration follows from the permission called `action` and from `field`. One name
+/// may have different labels in different enumerations.
+fn typed_label(lang: Lang, action: &str, field: &str, name: &str) -> Option<&'static str> {
+    let of = |options: labelled::Options| labelled::find(lang, name, &[options]);
+    match (Permission::from_name(action)?, field) {
+        (Permission::ReconAdjust | Permission::JournalPost, "") if name == "reversed" => {
+            Some(lang.t("冲销", "Reversal"))
+        }
+        (Permission::ReconAdjust, _) => Some(Resolution::from_name(name)?.label(lang)),
+        (Permission::BlocklistSet, "status") => of(values::BlocklistStatus::options),
+        (Permission::CollectionRetry | Permission::PayoutResume, "status") => of(values::CollectionStatus::options),
+        (Permission::SubscriberTier, "") => of(values::Tier::options),
+        (_, "roles") => Role::ALL.into_iter().find(|role| role.name() == name).map(|role| role_name(lang, role)),
+        _ => None,
+    }
+}
+
+/// Like [`term`], with words for booleans and for the values of enumerations.
 fn in_words(lang: Lang, action: &str, change: &ApprovalChange) -> [Cell; 3] {
+    let typed = |list: &str| {
+        let labels = list.split(", ").map(|name| typed_label(lang, action, &change.field, name));
+        Some(labels.collect::<Option<Vec<_>>>()?.join(lang.t("、", ", ")))
+    };
+    let last_part = change.field.rsplit('.').next().unwrap_or_default();
     let word = |text: &str| match text {
         "true" => Some(lang.t("是", "Yes").to_owned()),
         "false" => Some(lang.t("否", "No").to_owned()),
-        _ if CHOICES.contains(&change.field.as_str()) => {
+        _ if last_part == "risk_grade" => Some(text.to_uppercase()),
+        _ if last_part == "lost_records" => Some(lost_range(lang, text)),
+        _ if CHOICES.contains(&last_part) => {
             let own = WORDS.iter().find(|(known, ..)| *known == text).map(|(_, zh, en)| lang.t(*zh, *en));
             Some(own.or_else(|| labelled::find(lang, text, TYPES)).unwrap_or_else(|| label(lang, text)).to_owned())
         }
         _ => None,
     };
+    let word = |text: &str| typed(text).or_else(|| word(text));
     let [name, before, after] = term(lang, change);
     [
         field_labels::find(lang, &format!("{action}/{}", change.field)).map_or(name, Cell::text),
@@ -228,16 +244,6 @@ mod tests {
     }
 
     #[test]
-    fn operations_of_one_permission_have_titles_of_their_own() {
-        let title = |action, after| operation_title(Lang::Chinese, action, &["own_funds".to_owned()], &after);
-        assert_eq!(title("blocklist.set", serde_json::json!({ "days": 90 })), Some("加入黑名单"));
-        assert_eq!(title("blocklist.set", serde_json::json!({ "status": "removed" })), Some("移出黑名单"));
-        assert_eq!(title("agreement.set", serde_json::json!({ "last_four": "1234" })), Some("修改收款账户"));
-        assert_eq!(title("agreement.set", serde_json::json!({ "general": {}, "valid_from": "" })), Some("修改费率"));
-        assert_eq!(title("agreement.set", Value::Null), None);
-    }
-
-    #[test]
     fn undeclared_choice_is_shown_in_words_and_free_text_as_it_is() {
         let shown = |field: &str, after: &str| {
             let change = ApprovalChange { field: field.into(), before: String::new(), after: after.into() };
@@ -245,6 +251,21 @@ mod tests {
         };
         assert_eq!(shown("kind", "sign"), ["类型", "", "收款码"]);
         assert_eq!(shown("name", "sign"), ["名称", "", "sign"]);
+    }
+
+    #[test]
+    fn undeclared_enumeration_is_shown_with_the_labels_of_its_own_type() {
+        let shown = |action, field: &str, before: &str, after: &str| {
+            let change = ApprovalChange { field: field.into(), before: before.into(), after: after.into() };
+            cells(Lang::Chinese, action, &change).map(|cell| cell.plain_text())
+        };
+        assert_eq!(shown("recon.adjust", "resolutions", "", "claim, write_off"), ["处理方式", "", "追讨、核销"]);
+        assert_eq!(shown("journal.post", "", "", "reversed"), ["操作", "", "冲销"]);
+        assert_eq!(shown("subscriber.tier", "", "anonymous", "basic"), ["实名等级", "未实名", "基础实名"]);
+        assert_eq!(shown("identity.record", "", "basic", ""), ["原实名等级", "", "基础实名"]);
+        assert_eq!(shown("payout.resume", "status", "held", "")[1], "暂缓托收");
+        let lost = "offsets 0..9 between the start of the journal and the end of the journal";
+        assert_eq!(shown("storage.accept_loss", "lost_records", "", lost)[2], "偏移量 0..9，时间 流水起点 至 流水末尾");
     }
 
     #[test]

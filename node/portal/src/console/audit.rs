@@ -8,6 +8,7 @@ use mpss_api::ApiProblem;
 use mpss_client::approvals::ApprovalChange;
 use mpss_client::{AuditCheckpoint, endpoints};
 use mpss_compliance::pages::policy_change_cells;
+use mpss_corporate::pages::staff::approval::recorded_rows;
 use mpss_domain::base::ids::AnyId;
 use mpss_domain::staff::Permission;
 use mpss_domain::{LogTime, Refusal};
@@ -18,6 +19,7 @@ use mpss_pages::console::Console;
 use mpss_pages::labels::label;
 use mpss_pages::lang::Lang;
 use mpss_pages::layout::FormError;
+use mpss_pages::operations::{is_policy_change, is_read_only, operation_title, permission_title};
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::AUDIT;
 use mpss_pages::subjects;
@@ -37,9 +39,10 @@ const EXPORT_READS_MAX: usize = 100;
 const CHECKPOINTS: u64 = 1_000;
 /// The query parameter that hides the records of reads, sign-ins and refusals.
 const ONLY_CHANGES: &str = "changes";
-/// The permissions of the reads that the log records as requested, because it records them before they are served.
-const EARLY_READS: [Permission; 4] =
-    [Permission::ApprovalRead, Permission::OrderRead, Permission::OrderList, Permission::PersonSearch];
+/// The outcomes of changes, and of the requests for them.
+const CHANGE_OUTCOMES: [&str; 5] = ["done", "requested", "rejected", "withdrawn", "expired"];
+/// The outcomes of all other records.
+const OTHER_OUTCOMES: [&str; 2] = ["refused", "read"];
 
 /// An audit record (`docs/how-to/access.md`).
 #[derive(Deserialize)]
@@ -62,7 +65,7 @@ pub(super) struct Record {
 pub(super) fn action_title(lang: Lang, action: &str, is_own: bool) -> &str {
     match Permission::from_name(action) {
         Some(Permission::UserFactor) if is_own => lang.t("受邀激活", "Enrol by invitation"),
-        Some(known) => lang.t(known.rule().zh, known.rule().en),
+        Some(known) => permission_title(lang, known),
         None => translated(lang, action),
     }
 }
@@ -76,6 +79,8 @@ const OWN_WORDS: &[(&str, &str, &str)] = &[
     ("node.quarantine", "隔离异常指令", "Quarantine"),
     ("directory.change", "省份地址簿变更", "Change of the directory"),
     ("ticket.check_in", "检票", "Check-in of a ticket"),
+    ("sp.webhook_retry", "重发商户通知", "Retry of webhooks"),
+    ("more", "其余被拒绝的请求", "Further refused requests"),
     ("initial settings", "初始配置", "initial settings"),
     ("one-time code", "动态口令", "one-time code"),
     ("recovery code", "恢复码", "recovery code"),
@@ -92,11 +97,23 @@ fn translated(lang: Lang, text: &str) -> &str {
     OWN_WORDS.iter().find(|(known, ..)| *known == text).map_or(text, |(_, zh, en)| lang.t(*zh, *en))
 }
 
+/// Returns `true` if the records of `permission` can be changes.
+fn can_change(permission: Permission) -> bool {
+    !is_read_only(permission) && !matches!(permission, Permission::SignIn | Permission::SignOut)
+}
+
+/// Returns the label of one of [`CHANGE_OUTCOMES`] and [`OTHER_OUTCOMES`].
+fn outcome_label(lang: Lang, outcome: &str) -> &str {
+    match outcome {
+        "rejected" => lang.t("复核驳回", "Rejected by the checker"),
+        "withdrawn" => lang.t("申请已撤回", "Withdrawn by the maker"),
+        "refused" => lang.t("系统拒绝", "Refused"),
+        other => label(lang, other),
+    }
+}
+
 /// Returns the message of an error code.
 fn refusal_text(lang: Lang, code: &str) -> String {
-    if code == "rejected" {
-        return lang.t("被驳回或撤回", "rejected").to_owned();
-    }
     let general =
         || ErrorCode::ALL.iter().find(|known| known.code() == code).map(|known| ApiProblem::from(*known).detail_zh);
     let refusal = Refusal::LIST.iter().find(|refusal| refusal.code == code).map(|refusal| refusal.zh.to_owned());
@@ -109,25 +126,41 @@ impl Record {
         let may_be_enrolment =
             self.outcome == "done" || self.code.as_deref() == Some(Refusal::InvitationUnknown.code());
         let is_own = self.checker.is_none() && self.about.first() == Some(&self.actor);
-        change_cells::operation_title(lang, &self.action, &self.about, &self.after)
+        operation_title(lang, &self.action, &self.about, [&self.before, &self.after])
             .unwrap_or_else(|| action_title(lang, &self.action, is_own && may_be_enrolment))
     }
 
+    /// Returns one of [`CHANGE_OUTCOMES`] and [`OTHER_OUTCOMES`], which distinguish more than the log does.
     fn outcome(&self) -> &str {
-        let is_read = EARLY_READS.iter().any(|permission| permission.rule().name == self.action);
-        if is_read && self.outcome == "requested" { "read" } else { &self.outcome }
+        match (self.outcome.as_str(), self.code.as_deref()) {
+            // Some reads are recorded as requested, because they are recorded before they are served.
+            ("requested", _) if Permission::from_name(&self.action).is_some_and(is_read_only) => "read",
+            ("refused", Some("rejected")) if self.checker.as_ref() == Some(&self.actor) => "withdrawn",
+            ("refused", Some("rejected")) => "rejected",
+            (outcome, _) => outcome,
+        }
+    }
+
+    /// Returns the outcome in words. If a checker has decided, it says which way.
+    fn outcome_cell(&self, lang: Lang) -> Cell {
+        let outcome = self.outcome();
+        let (text, tone) = match (outcome, &self.checker) {
+            ("done", Some(_)) => (lang.t("复核通过", "Approved by the checker"), Tone::Good),
+            ("refused", Some(_)) => (lang.t("复核通过，但未能执行", "Approved, but failed"), Tone::Bad),
+            _ => (outcome_label(lang, outcome), Tone::of(outcome)),
+        };
+        let code = self.code.as_deref().filter(|_| outcome == "refused");
+        Cell::badge(text, tone).caption(code.map(|code| refusal_text(lang, code)).unwrap_or_default())
     }
 
     fn is_change(&self) -> bool {
-        matches!(self.outcome(), "done" | "requested")
-            && !matches!(Permission::from_name(&self.action), Some(Permission::SignIn | Permission::SignOut))
+        CHANGE_OUTCOMES.contains(&self.outcome()) && Permission::from_name(&self.action).is_none_or(can_change)
     }
 
     /// Returns `true` if the record belongs under the action called `permission` in the filter.
     fn is_of(&self, permission: &str) -> bool {
         self.action == permission
-            || permission == Permission::PolicySet.rule().name
-                && change_cells::is_policy_change(&self.action, &self.about)
+            || permission == Permission::PolicySet.rule().name && is_policy_change(&self.action, &self.about)
     }
 
     fn matches(&self, request: &PageRequest) -> bool {
@@ -173,28 +206,41 @@ impl Record {
         all
     }
 
+    /// Returns the label, the old value and the new value of each change, as text.
+    fn rows(&self, console: &Console<'_>) -> Vec<[String; 3]> {
+        let request = console.request;
+        let plain = |cells: [Cell; 3]| cells.map(|cell| cell.plain_text());
+        if let Some(rows) = recorded_rows(request, &self.action, &ApprovalChange::between([&self.before, &self.after]))
+        {
+            return rows.into_iter().map(plain).collect();
+        }
+        let row = |(change, declared): (ApprovalChange, Option<[Cell; 3]>)| {
+            let is_object =
+                matches!(change.field.as_str(), "product_id" | "sp_id" | "caller" | "from" | "to" | "object");
+            let is_named = is_object && declared.is_none() && !request.wants_csv();
+            let [name, before, after] =
+                plain(declared.unwrap_or_else(|| change_cells::cells(request.lang, &self.action, &change)));
+            let [before, after] = [before, after]
+                .map(|text| if is_named { subjects::name(request, &text).replace('`', "") } else { text });
+            let recorded = recorded_value(console, &self.action, &change).filter(|_| !request.wants_csv());
+            [name, before, recorded.unwrap_or(after)]
+        };
+        self.changes(request).into_iter().map(row).collect()
+    }
+
     fn cells(self, console: &Console<'_>) -> [Cell; 7] {
         let request = console.request;
         let lang = request.lang;
-        let changes = self.changes(request);
-        let shown = changes.iter().map(|(change, declared)| {
-            let cells = declared.clone().unwrap_or_else(|| change_cells::cells(lang, &self.action, change));
-            let [name, before, after] = cells.map(|cell| cell.plain_text());
-            let is_object = matches!(change.field.as_str(), "product_id" | "sp_id" | "caller" | "from" | "object");
-            let [before, after] =
-                [before, after].map(|text| match is_object && declared.is_none() && !request.wants_csv() {
-                    true => subjects::name(request, &text).replace('`', ""),
-                    false => text,
-                });
-            let after = recorded_value(console, &self.action, change).filter(|_| !request.wants_csv()).unwrap_or(after);
-            match (before.is_empty(), after.is_empty()) {
-                (true, _) => format!("{name}: {after}"),
-                (false, true) => format!("{name}: {before} → {}", lang.t("无", "none")),
-                (false, false) => format!("{name}: {before} → {after}"),
-            }
-        });
-        let lines = shown.collect();
-        let outcome = Cell::status(lang, self.outcome());
+        let line = |[name, before, after]: [String; 3]| {
+            let values = match (before.is_empty(), after.is_empty()) {
+                (true, _) => after,
+                (false, true) => format!("{before} → {}", lang.t("无", "none")),
+                (false, false) => format!("{before} → {after}"),
+            };
+            if name.is_empty() { values } else { format!("{name}: {values}") }
+        };
+        let lines = self.rows(console).into_iter().map(line).collect();
+        let outcome = self.outcome_cell(lang);
         let title = Cell::text(self.title(lang));
         let objects = Cell::with_code(self.objects(request));
         [
@@ -208,7 +254,7 @@ impl Record {
             Cell::maybe(self.checker),
             title.caption(translated(lang, &self.reason.unwrap_or_default())),
             objects.lines(lang, lines),
-            outcome.caption(self.code.map(|code| refusal_text(lang, &code)).unwrap_or_default()),
+            outcome,
         ]
     }
 }
@@ -387,11 +433,17 @@ fn filter_form(console: &Console<'_>) -> Form {
     users.extend(request.query.non_empty("user").map(str::to_owned).filter(|user| !users.contains(user)));
     let users = users.into_iter().map(|name| (name.clone(), name)).collect();
     let only_changes = request.query.non_empty(ONLY_CHANGES);
-    let rules = Permission::ALL.iter().map(|permission| permission.rule());
-    let rules = rules.filter(|rule| only_changes.is_none() || rule.name.rsplit('.').next() != Some("read"));
-    let permissions = rules.map(|rule| (rule.name.to_owned(), lang.t(rule.zh, rule.en).to_owned())).collect();
-    let outcomes = ["done", "requested", "refused", "expired", "read"];
-    let outcomes = outcomes.map(|name| (name.to_owned(), label(lang, name).to_owned())).into();
+    // The current choice stays in its list, which would otherwise say "All" while the filter applies.
+    let is_offered = |field, value: &str, is_of_changes: bool| {
+        only_changes.is_none() || is_of_changes || request.query.get(field) == value
+    };
+    let permissions = Permission::ALL.iter().copied();
+    let permissions = permissions.filter(|one| is_offered("permission", one.rule().name, can_change(*one)));
+    let permissions =
+        permissions.map(|one| (one.rule().name.to_owned(), permission_title(lang, one).to_owned())).collect();
+    let outcomes = CHANGE_OUTCOMES.into_iter().chain(OTHER_OUTCOMES);
+    let outcomes = outcomes.filter(|name| is_offered("outcome", name, CHANGE_OUTCOMES.contains(name)));
+    let outcomes = outcomes.map(|name| (name.to_owned(), outcome_label(lang, name).to_owned())).collect();
     let text = |name, label| Field::text(name, label).value(request.query.get(name));
     let day = |name, label| Field::day(name, label).value(request.query.get(name));
     let user_label = lang.t("经办人或复核人", "Actor or checker");

@@ -56,13 +56,14 @@ async fn read(page: &mut PageBuilder<'_>, kind: &str, object: Option<&str>) -> O
     Some(changes)
 }
 
-/// Returns the time, action and users of a change, linked to the object's history.
-fn summary(lang: Lang, kind: &str, change: &LastChange) -> Cell {
+/// Returns the time, action and users of a change, linked to the object's history. Its `record` says more exactly what
+/// the action was.
+fn summary(lang: Lang, kind: &str, change: &LastChange, record: Option<&Record>) -> Cell {
     let users: Vec<&str> = std::iter::once(change.actor.as_str()).chain(change.checker.as_deref()).collect();
     let is_own = change.checker.is_none() && change.actor == change.object;
     Cell::time(change.at).link(format!("{CHANGES}?kind={kind}&object={}", encoded(&change.object))).caption(format!(
         "{} · {}",
-        action_title(lang, &change.action, is_own),
+        record.map_or_else(|| action_title(lang, &change.action, is_own), |record| record.title(lang)),
         users.join(", ")
     ))
 }
@@ -70,9 +71,12 @@ fn summary(lang: Lang, kind: &str, change: &LastChange) -> Cell {
 /// Adds the last change of one object. `kind` is as in `GET /v1/audit-changes`.
 pub(super) async fn add_last(page: &mut PageBuilder<'_>, kind: &str, object: &str) {
     let lang = page.layout.lang;
-    let changes = read(page, kind, Some(object)).await;
-    if let Some(change) = changes.as_ref().and_then(|changes| changes.latest.first()) {
-        page.facts(vec![(lang.t("最近变更", "Last change"), summary(lang, kind, change))]);
+    let Some(changes) = read(page, kind, Some(object)).await else { return };
+    if let Some(change) = changes.latest.first() {
+        let record: Option<Record> = changes.lines.first().and_then(|line| serde_json::from_str(line).ok());
+        // The first line is an older one if the last record is lost.
+        let record = record.filter(|_| !changes.incomplete);
+        page.facts(vec![(lang.t("最近变更", "Last change"), summary(lang, kind, change, record.as_ref()))]);
     }
 }
 
@@ -85,7 +89,9 @@ impl LastChanges {
     pub(super) async fn read(page: &mut PageBuilder<'_>, kind: &str) -> Self {
         let lang = page.layout.lang;
         let Some(changes) = read(page, kind, None).await else { return Self(None) };
-        Self(Some(changes.latest.iter().map(|change| (change.object.clone(), summary(lang, kind, change))).collect()))
+        Self(Some(
+            changes.latest.iter().map(|change| (change.object.clone(), summary(lang, kind, change, None))).collect(),
+        ))
     }
 
     /// Returns a table with `headings` and this column.

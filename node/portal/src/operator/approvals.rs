@@ -8,16 +8,17 @@ use mpss_client::Request;
 use mpss_client::approvals::ApprovalResponse;
 use mpss_corporate::pages::staff::approval as corporate;
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::staff::{Permission, Role};
 use mpss_domain::{ApprovalId, Money, State};
 use mpss_http::ErrorCode;
-use mpss_pages::approval::Description;
+use mpss_pages::approval::{Description, about, request_title, subject_names};
 use mpss_pages::builder::{Cell, Form, PageBuilder, Table};
 use mpss_pages::console::{Console, selected_ids};
 use mpss_pages::labelled;
 use mpss_pages::labels::{any_role, label};
 use mpss_pages::request::{PageRequest, PageResult};
-use mpss_pages::routes::{PENDING_APPROVALS, WORK_ORDERS};
+use mpss_pages::routes::{APPLICATIONS, PENDING_APPROVALS, WORK_ORDERS};
 use mpss_values::{ApprovalStatus, ProvinceId, Timestamp};
 use serde::de::IgnoredAny;
 use serde_json::json;
@@ -89,6 +90,7 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
         ));
     }
     page.missing_provinces(&missing);
+    add_waiting_applications(&mut page);
     if approvals.is_empty() {
         page.empty_state(request.t("暂无待您复核的事项。", "Nothing is awaiting your approval."));
     }
@@ -122,54 +124,28 @@ async fn render(request: &PageRequest, problem: Option<&ApiProblem>) -> PageResu
     Ok(page.render(problem))
 }
 
-fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
-    if let Some(title) = corporate::repair_title(request.lang, approval) {
-        return title;
+/// Links to the merchants' applications that the user may review. They are not approval requests, but reviewers look
+/// for them here.
+fn add_waiting_applications(page: &mut PageBuilder<'_>) {
+    let request = page.request;
+    if !request.can(Permission::SpAdmit) {
+        return;
     }
-    let specific = request.read_local(Permission::ApprovalRead, |state| {
-        let case = state.approval_request(approval.approval_id.value())?.case(state);
-        change_cells::operation_title(request.lang, &approval.permission, &case.about, &case.after)
-    });
-    if let Some(title) = specific {
-        return title;
-    }
-    Permission::from_name(&approval.permission)
-        .map_or(&approval.permission, |permission| request.t(permission.rule().zh, permission.rule().en))
-}
-
-/// Returns what a request is about. A request of account recovery begins with an internal name, which is left out.
-fn about(approval: &ApprovalResponse) -> String {
-    // The title says all that their subjects do.
-    if let Some(
-        Permission::GroupChange | Permission::PlanInstall | Permission::NumberPort | Permission::IncidentRefund,
-    ) = Permission::from_name(&approval.permission)
-    {
-        return String::new();
-    }
-    let is_recovery = matches!(
-        Permission::from_name(&approval.permission),
-        Some(
-            Permission::LossLift
-                | Permission::IdDocumentRecord
-                | Permission::PasswordReset
-                | Permission::PasswordUnlock
-        )
-    );
-    approval.about.get(usize::from(is_recovery)..).unwrap_or_default().join(" · ")
-}
-
-/// Returns the names of what a request is about, without those that its title implies.
-fn subject_names(request: &PageRequest, approval: &ApprovalResponse) -> Vec<String> {
-    // A name that a person chose could be mistaken for another kind of object.
-    let is_chosen = ["user.", "token.", "channel."].iter().any(|start| approval.permission.starts_with(start));
-    let name = |part: &str| match part {
-        _ if is_chosen || part.contains(' ') => part.to_owned(),
-        "policy-file" | "blocklist" | "chart-of-accounts" => String::new(),
-        _ => mpss_pages::subjects::name(request, part).replace('`', ""),
+    let waiting = |state: &State| {
+        let in_review = state.sp_applications().filter(|row| row.status == AdmissionStatus::InReview);
+        Some(in_review.filter(|row| request.staff_name() != Some(&row.by)).count())
     };
-    let mut names: Vec<_> = about(approval).split(" · ").map(name).filter(|name| !name.is_empty()).collect();
-    names.dedup();
-    names
+    if let Some(count) = request.read_local(Permission::ProductRead, waiting).filter(|count| *count > 0) {
+        let text = request.t(
+            format!("有 {count} 份商户入驻申请待您审核 →"),
+            format!("Merchant applications that await your review: {count} →"),
+        );
+        page.links(vec![Cell::text(text).link(APPLICATIONS)]);
+    }
+}
+
+fn title<'a>(request: &PageRequest, approval: &'a ApprovalResponse) -> &'a str {
+    corporate::repair_title(request.lang, approval).unwrap_or_else(|| request_title(request, approval))
 }
 
 /// Returns the maker's name, and the maker's province unless that is the request's.

@@ -22,7 +22,7 @@ pub enum Tone {
 
 impl Tone {
     /// Returns the colour of a status as the API spells it.
-    pub(crate) fn of(status: &str) -> Self {
+    pub fn of(status: &str) -> Self {
         match status {
             "active" | "delivered" | "published" | "approved" | "valid" | "sent" | "credited" | "received" | "done"
             | "captured" | "in_use" | "up_to_date" => Self::Good,

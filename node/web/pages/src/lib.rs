@@ -24,6 +24,7 @@ pub mod lang;
 pub mod layout;
 pub mod navigation;
 pub mod notice;
+pub mod operations;
 pub mod orders;
 pub mod page;
 pub mod paging;

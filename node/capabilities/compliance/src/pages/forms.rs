@@ -7,6 +7,7 @@ use mpss_client::approvals::ApprovalResponse;
 use mpss_domain::staff::Permission;
 use mpss_http::ErrorCode;
 use mpss_http::validation::text;
+use mpss_pages::approval::{request_title, subject_names};
 use mpss_pages::builder::{Cell, Field, PageBuilder, Tone};
 use mpss_pages::notice;
 use mpss_pages::request::PageRequest;
@@ -53,17 +54,17 @@ pub(crate) fn needs(approval: &ApprovalResponse, permission: Permission) -> bool
 
 /// Adds a card with links to `approvals`, unless there are none.
 pub(crate) fn add_pending(page: &mut PageBuilder<'_>, approvals: &[ApprovalResponse]) {
-    let lang = page.layout.lang;
+    let (request, lang) = (page.request, page.layout.lang);
     let item = |approval: &ApprovalResponse| {
-        let rule = Permission::from_name(&approval.permission).map(|permission| permission.rule());
-        let title = rule.map_or(approval.permission.as_str(), |rule| lang.t(rule.zh, rule.en));
+        let mut title = subject_names(request, approval);
+        title.insert(0, request_title(request, approval).to_owned());
         let state = match approval.refusal {
             None => Cell::badge(lang.t("待您复核", "Yours to approve"), Tone::Warn),
             Some(_) => Cell::badge(lang.t("待复核", "Awaits a checker"), Tone::Plain),
         };
         let caption = format!("{} · {}", approval.maker, approval.reason);
         let link = format!("{PENDING_APPROVALS}?id={}", approval.approval_id);
-        (Cell::text(title).link(link).caption(caption.trim_end_matches([' ', '·'])), state)
+        (Cell::text(title.join(" · ")).link(link).caption(caption.trim_end_matches([' ', '·'])), state)
     };
     if !approvals.is_empty() {
         page.card("pending", |page| {

@@ -68,16 +68,59 @@ pub fn describe(request: &PageRequest, approval: &ApprovalResponse) -> Option<De
         }
         None => Cell::text(approval.about.join(" · ")),
     };
-    let rows = one_member(lang, &state, &approval.changes).unwrap_or_else(|| {
+    let rows = one_member(lang, Some(&state), &approval.changes).unwrap_or_else(|| {
         approval.changes.iter().map(|change| cells(lang, Some(&state), &approval.permission, change)).collect()
     });
     let table = Table::of_changes(lang, rows);
     Some(Description { subject, tables: vec![(lang.t("申请内容", "Request"), table)], ..Description::default() })
 }
 
+/// Returns the rows of an audit record about a coverage or a corporate product; `None` for any other. `action` is the
+/// name of its permission.
+pub fn recorded_rows(request: &PageRequest, action: &str, changes: &[ApprovalChange]) -> Option<Vec<[Cell; 3]>> {
+    use Permission::{CorporateProductSet, MemberRemove, MemberSet};
+    if !matches!(Permission::from_name(action)?, MemberSet | MemberRemove | CorporateProductSet) {
+        return None;
+    }
+    let lang = request.lang;
+    // An export has the ids, because names need not be unique.
+    let state = request.read_local(Permission::CorporateRead, |state| (!request.wants_csv()).then(|| state.clone()));
+    let state = state.as_ref();
+    let rows = |change: &ApprovalChange| match terms(lang, state, &change.field) {
+        Some(rule) => moved_numbers(lang, &rule.plain_text(), change),
+        None if is_kept(change) => Vec::new(),
+        None => vec![cells(lang, state, action, change)],
+    };
+    Some(one_member(lang, state, changes).unwrap_or_else(|| changes.iter().flat_map(rows).collect()))
+}
+
+/// Returns a row for the numbers that `rule` no longer covers, and one for those that it newly covers, if there are any.
+fn moved_numbers(lang: Lang, rule: &str, change: &ApprovalChange) -> Vec<[Cell; 3]> {
+    let mut left: Vec<_> = change.before.split_terminator(", ").collect();
+    let mut joined = Vec::new();
+    // Several members may have the same masked number, so each entry cancels only one other.
+    for number in change.after.split_terminator(", ") {
+        match left.iter().position(|old| *old == number) {
+            Some(position) => _ = left.remove(position),
+            None => joined.push(number),
+        }
+    }
+    let labels = lang.t(
+        [format!("不再按“{rule}”代付"), format!("改按“{rule}”代付")],
+        [format!("No longer under “{rule}”"), format!("Now under “{rule}”")],
+    );
+    let groups = labels.into_iter().zip([left, joined]).filter(|(_, numbers)| !numbers.is_empty());
+    groups.map(|(label, numbers)| [label, String::new(), numbers.join(lang.t("、", ", "))].map(Cell::text)).collect()
+}
+
+/// Returns `true` if a request leaves the field as it is, although it has no new value.
+fn is_kept(change: &ApprovalChange) -> bool {
+    change.after.is_empty() && KEPT.contains(&change.field.as_str())
+}
+
 /// Returns the rows of a request about one member, with its old and its new terms side by side; `None` for any other.
 /// The request itself lists numbers under their terms, which suits a file.
-fn one_member(lang: Lang, state: &State, changes: &[ApprovalChange]) -> Option<Vec<[Cell; 3]>> {
+fn one_member(lang: Lang, state: Option<&State>, changes: &[ApprovalChange]) -> Option<Vec<[Cell; 3]>> {
     let (of_terms, others): (Vec<_>, Vec<_>) =
         changes.iter().partition(|change| terms(lang, None, &change.field).is_some());
     let (old, new) = match of_terms[..] {
@@ -90,11 +133,11 @@ fn one_member(lang: Lang, state: &State, changes: &[ApprovalChange]) -> Option<V
     if new.after.contains(", ") {
         return None;
     }
-    let words = |change: &ApprovalChange| terms(lang, Some(state), &change.field).unwrap_or_default();
+    let words = |change: &ApprovalChange| terms(lang, state, &change.field).unwrap_or_default();
     let label = Cell::text(lang.t("代付规则", "Rule")).caption(&new.after);
     let rule = [label, old.map(words).unwrap_or_default(), words(new)];
     let action = Permission::MemberSet.rule().name;
-    Some([rule].into_iter().chain(others.into_iter().map(|change| cells(lang, Some(state), action, change))).collect())
+    Some([rule].into_iter().chain(others.into_iter().map(|change| cells(lang, state, action, change))).collect())
 }
 
 /// Returns the name of the payer account with the id `word`, or else `word`.
@@ -142,6 +185,5 @@ pub fn cells(lang: Lang, state: Option<&State>, action: &str, change: &ApprovalC
     };
     let name = field_labels::find(lang, &format!("{action}/{field}"))
         .map_or_else(|| field_labels::label(lang, field).replace(lang.t("（元）", " (yuan)"), ""), str::to_owned);
-    let is_kept = after.is_empty() && KEPT.contains(&field.as_str());
-    [Cell::text(name), value(before), value(if is_kept { before } else { after })]
+    [Cell::text(name), value(before), value(if is_kept(change) { before } else { after })]
 }
