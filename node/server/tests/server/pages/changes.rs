@@ -69,3 +69,77 @@ async fn product_list_covers_all_merchants_and_filters_by_merchant() {
     operator.assert_contains("/merchants/products", &[&tea, &rice]).await;
     assert!(!operator.assert_contains("/merchants/products?q=second", &[&rice]).await.contains(&tea));
 }
+
+/// Applies `command` in the name of a staff user. The audit log records it even if it is refused.
+async fn issue(site: &Site, user: &str, command: Command) {
+    let actor = mpss_domain::staff::Actor::User(user.parse().unwrap());
+    site.node.propose(mpss_domain::CommandEnvelope::staff(actor, command)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn audit_log_in_chinese_has_no_raw_names_of_enumerations() {
+    use mpss_domain::accounting::balancing::{Decision, Resolution};
+    use mpss_domain::sps::admission::RiskGrade;
+    use mpss_domain::sps::admission::review::AdmissionDecision;
+
+    let (site, _) = site().await;
+    let difference = "D20260101120000000-44-00001".parse().unwrap();
+    let decision = Decision { difference, resolution: Resolution::WriteOff, note: String::new(), sp: None };
+    issue(&site, "cai", Command::Adjust(command::Adjust { decisions: vec![decision] })).await;
+    let application = "L20260101120000000-44-00001".parse().unwrap();
+    let admit = command::DecideAdmission { application, decision: AdmissionDecision::Admit(RiskGrade::B) };
+    issue(&site, "hua", Command::DecideAdmission(admit)).await;
+    let expected = [": 核销", "入网审核：通过", "风险等级: B"];
+    let page = site.staff_user("shen").await.assert_contains("/audit?lang=zh", &expected).await;
+    assert!(!page.contains("write_off") && !page.contains("Admit"), "{page}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn audit_log_of_a_product_tells_a_new_price_an_approval_and_a_rejection_apart() {
+    let (site, sp) = site().await;
+    let product = site.upload(sp, "tea", "zhu").await;
+    let review = |rejected| Command::ReviewProduct(command::ReviewProduct { product, rejected, version: None });
+    issue(&site, "hua", review(None)).await;
+    let first = site.node.context.replica.read(|state| state.product(product).unwrap().terms().clone());
+    let terms = Terms { price: Money::yuan(3), ..first };
+    let change = command::UploadProduct { target: command::UploadTarget::Existing(product), terms };
+    issue(&site, "zhu", Command::UploadProduct(change)).await;
+    issue(&site, "hua", review(Some("价格过高".to_owned()))).await;
+    let mut auditor = site.staff_user("shen").await;
+    let expected = ["修改商品价格", "商品审核：通过", "商品审核：驳回", "驳回原因: 价格过高"];
+    let page = auditor.assert_contains("/audit?lang=zh&changes=true", &expected).await;
+    assert!(!page.contains("上传商品"), "{page}");
+    auditor.assert_contains(&format!("/merchants/products/{product}?lang=zh"), &["商品审核：驳回 · hua"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn audit_log_of_decided_requests_says_which_way_each_was_decided() {
+    let (site, _) = site().await;
+    let queue = "/operator/approvals";
+    for (user, decision) in [("jin", "reject"), ("cai", "reject"), ("jin", "approve")] {
+        refill_rate_limits().await;
+        let mut maker = site.staff_user("cai").await;
+        maker.edit("/tasks/set_policy_approvals", &[("approvals.approval_ttl_ms", "0.5")]).await;
+        let path = format!("{queue}/{}", site.pending_requests()[0]);
+        site.staff_user(user).await.submit(queue, &path, &[("decision", decision), ("reason", "已核对")]).await;
+    }
+    let mut auditor = site.staff_user("shen").await;
+    for (outcome, label) in [("done", "复核通过"), ("rejected", "复核驳回"), ("withdrawn", "申请已撤回")] {
+        let records = format!("/audit?lang=zh&changes=true&permission=policy.set&outcome={outcome}");
+        let page = auditor.assert_contains(&records, &["共 1 条"]).await;
+        assert!(page.split_once("<tbody").unwrap().1.contains(label), "{page}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn audit_filter_with_only_changes_offers_no_reads() {
+    let (site, _) = site().await;
+    let mut auditor = site.staff_user("shen").await;
+    let option = |name: &str| format!("<option value=\"{name}\"");
+    let all = auditor.assert_contains("/audit", &[]).await;
+    let changes = auditor.assert_contains("/audit?changes=true", &[&option("payout.release")]).await;
+    for name in ["order.list", "audit.export", "subscriber.unmask", "person.search", "sp.own", "user.sign_in", "read"] {
+        assert!(all.contains(&option(name)) && !changes.contains(&option(name)), "{name}");
+    }
+    auditor.assert_contains("/audit?changes=true&permission=order.list", &[&option("order.list")]).await;
+}

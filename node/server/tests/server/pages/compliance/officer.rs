@@ -181,6 +181,29 @@ async fn second_blocklist_entry_about_a_number_needs_a_confirmation() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn pending_removal_from_the_blocklist_names_the_action_and_the_masked_number() {
+    let site = open_site().await;
+    site.node.open(local(1), Money::yuan(10)).await;
+    let (new, number, masked) = ("/tasks/add_blocklist_entry", local(1).to_string(), local(1).masked());
+    let fields = [("kind", "number"), ("msisdn", &number), ("mode", "both"), ("days", "90"), ("reason", "review")];
+    let (mut officer, mut checker) = (site.staff_user("gui").await, site.staff_user("yan").await);
+    officer.submit_offered(new, new, &fields).await;
+    checker.approve_only_request(&[]).await;
+    refill_rate_limits().await;
+    let entry = "/compliance/blocklist/1";
+    officer.submit_offered(entry, &format!("{entry}/removal"), &[("reason", "cleared")]).await;
+
+    for list in ["/compliance?lang=zh", "/compliance/blocklist?lang=zh"] {
+        checker.assert_contains(list, &[&format!("移出黑名单 · {masked}")]).await;
+    }
+    checker.assert_contains(&format!("{APPROVALS}?lang=zh"), &["移出黑名单", &masked]).await;
+    let records = "/audit?lang=zh&changes=true&permission=blocklist.set&outcome=requested";
+    let page = site.staff_user("shen").await.assert_contains(records, &["状态: 生效中 → 已移出"]).await;
+    let row = page.split("<tr").find(|row| row.contains("移出黑名单"));
+    assert!(row.is_some_and(|row| row.contains(&masked)) && !page.contains(&number), "{page}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn reports_without_an_operator_name_warn_about_it() {
     let site = open_site().await;
     let list = "/compliance/reports";

@@ -8,7 +8,7 @@ use mpss_domain::corporate::customers::{CustomerKind, CustomerStatus, MandateTer
 use mpss_domain::corporate::payers::collection_time;
 use mpss_domain::sps::admission::{Document, DocumentKind, SettlementAccount};
 use mpss_domain::staff::users::UserChange;
-use mpss_domain::staff::{Grant, Role};
+use mpss_domain::staff::{Actor, Grant, Role};
 use mpss_domain::{CorporateId, LogTime, Month, PayerId};
 use mpss_gateways::bank::iso8583::{Institution, SwitchFailure};
 use mpss_gateways::bank::rail::{Acquirer, BankRail};
@@ -237,6 +237,34 @@ async fn administrator_adds_changes_and_removes_a_member() {
     browser.get(&page).await.assert_error(404, "not_found");
     browser.send_form(&stale, &[("amount", "60")]).await.assert_error(409, "changed_meanwhile");
     assert_eq!(here.rule_of(local(1)), None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn audit_log_of_changed_coverage_has_the_old_and_the_new_rule() {
+    let here = Box::pin(Fixture::open()).await;
+    here.administrator().await;
+    let set = |count: u64, rule: CoverageRule, consent| {
+        let line = |last| command::MemberLine {
+            msisdn: local(last),
+            payer: here.payer,
+            rule: rule.clone(),
+            since: None,
+            consent,
+            is_in_family_plan: false,
+        };
+        let lines = (1..=count).map(line).collect();
+        Command::SetMembers(Box::new(command::SetMembers { customer: here.customer, lines, is_file: count > 1 }))
+    };
+    here.apply(set(3, CoverageRule::Full, Consent::Signed)).await;
+    for count in [1, 3] {
+        let change = set(count, CoverageRule::Fixed(Money::yuan(50)), Consent::BySms);
+        here.site.node.propose(mpss_domain::CommandEnvelope::staff(Actor::User("zhu".parse().unwrap()), change)).await;
+    }
+    let moved = format!("代付: {}、{}<", local(2).masked(), local(3).masked());
+    let expected = ["代付规则: Sales ", "全额 → Sales ", &format!("全额”{moved}"), &format!("每月最多 ¥50.00”{moved}")];
+    let mut auditor = here.site.staff_user("shen").await;
+    let page = auditor.assert_contains("/audit?lang=zh&changes=true&permission=member.set", &expected).await;
+    assert!(!page.contains(&here.payer.to_string()), "{page}");
 }
 
 #[tokio::test(start_paused = true)]
