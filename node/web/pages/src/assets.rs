@@ -17,7 +17,7 @@ pub static STYLE: Asset = Asset::new("/portal.css", CSS, mpss_api::html::STYLE.a
 pub static WALLET_STYLE: Asset = Asset::new("/wallet.css", CSS, include_bytes!("../assets/wallet.css"));
 /// The additional style sheet of staff pages.
 pub static CONSOLE_STYLE: Asset = Asset::new("/console.css", CSS, CONSOLE_CSS.as_bytes());
-/// The script that refreshes staff pages.
+/// The script that refreshes staff pages and keeps the files of their forms.
 pub static CONSOLE_SCRIPT: Asset =
     Asset::new("/console.js", "text/javascript; charset=utf-8", include_bytes!("../assets/console.js"));
 /// The manifest that lets a phone install the subscriber portal. There is no service worker, so nothing is kept offline.

@@ -61,6 +61,8 @@ pub struct Layout {
     pub refresh: bool,
     /// True if a script refreshes the page's content.
     pub is_live: bool,
+    /// True if a form has a file, which a script keeps if the form is refused.
+    pub has_upload: bool,
     /// The error to show, if any.
     pub error: Option<FormError>,
     /// The fields that have an error. The alert links to them.

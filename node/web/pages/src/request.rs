@@ -644,6 +644,7 @@ impl PageRequest {
             here: back.to_owned(),
             refresh: false,
             is_live: false,
+            has_upload: false,
             error: None,
             invalid_fields: Vec::new(),
         }

@@ -71,6 +71,8 @@ pub struct Field {
     pub(crate) is_listed_when_empty: bool,
     /// A collapsed group is shown expanded.
     pub(crate) is_open: bool,
+    /// The user had chosen a file, which only the script can fill in again.
+    pub(crate) is_lost: bool,
     /// Fields for some options of a drop-down list, with the CSS classes that show them.
     branches: Vec<(String, Vec<Field>)>,
     /// The title of the group of fields that begins here; empty if none does.
@@ -97,6 +99,7 @@ impl Field {
             error: None,
             is_listed_when_empty: false,
             is_open: false,
+            is_lost: false,
             branches: Vec::new(),
             group: "",
         }
@@ -231,6 +234,7 @@ impl Field {
         let is_secret = SECRET_NAMES.iter().any(|part| self.name.contains(part));
         match self.input {
             Control::Checkbox | Control::Checkboxes(_) => self.value = form.all(&self.name).join(","),
+            Control::File(_) => self.is_lost = true,
             Control::Text(attributes) if is_secret || attributes.contains("password") => {}
             Control::Text(_) | Control::TextArea | Control::Select(_) | Control::Radio(_)
                 if self.value.is_empty() || form.has(&self.name) =>

@@ -176,7 +176,7 @@ impl Form {
         self.table.as_ref()
     }
 
-    fn has_file(&self) -> bool {
+    pub(super) fn has_file(&self) -> bool {
         self.fields.iter().any(Field::has_file)
     }
 

@@ -426,6 +426,7 @@ impl<'a> PageBuilder<'a> {
             return file;
         }
         error.iter().for_each(|error| self.mark_submitted_form(error));
+        self.layout.has_upload = self.blocks.iter().any(|block| matches!(block, Block::Form(form) if form.has_file()));
         let Layout { refresh, is_live, .. } = self.layout;
         let p =
             Layout { refresh: refresh && error.is_none(), is_live: is_live && error.is_none(), error, ..self.layout };

@@ -5,7 +5,6 @@ use serde_json::Value;
 use super::document::{decode, elements, get};
 use super::input::{Input, Kind, Rows, fields};
 use super::reading::{origin_key, row_numbers, unit_key};
-use super::value::TIME_UNITS;
 use super::{Scope, options};
 use crate::builder::{Control, Field, Row};
 use crate::form::Fields;
@@ -25,6 +24,8 @@ pub(super) struct Controls<'a> {
     pub(super) scope: Scope<'a>,
     pub(super) texts: &'a Fields,
     pub(super) errors: &'a [FormError],
+    /// The controls in which the user had chosen a file.
+    pub(super) lost_files: &'a [String],
 }
 
 impl Controls<'_> {
@@ -66,9 +67,8 @@ impl Controls<'_> {
             Kind::File | Kind::Attachment => Control::File(input.accept),
             Kind::Duration => {
                 text = self.texts.get(&key).to_owned();
-                let unit = self.texts.non_empty(&unit_key(&key)).unwrap_or("min").to_owned();
-                let offered = TIME_UNITS.into_iter().filter(|(name, ..)| *name != "ms" || unit == "ms");
-                Control::Quantity { units: offered.map(|(name, _, zh, en)| (name, lang.t(zh, en))).collect(), unit }
+                let unit = self.texts.non_empty(&unit_key(&key)).unwrap_or_else(|| input.default_unit()).to_owned();
+                Control::Quantity { units: input.offered_units(lang, &unit), unit }
             }
             Kind::YesNo | Kind::Switch => {
                 select(["true", "false"].map(|value| (value.to_owned(), input.words(lang, value))).into(), &text)
@@ -106,18 +106,28 @@ impl Controls<'_> {
         {
             hint += &lang.t(format!("不填表示：{blank}。"), format!(" If empty: {blank}."));
         }
+        let error = self.errors.iter().find(|error| error.field == key && !key.is_empty());
+        if let Some(range) =
+            input.range_hint(lang).filter(|range| error.is_none_or(|error| !error.text.contains(range)))
+        {
+            hint += lang.t("", " ");
+            hint += &range;
+        }
         let name = if matches!(input.kind, Kind::Attachment) { format!("{FILE}.{key}") } else { key.clone() };
         let mut field = Field::of(name, input.full_label(&self.scope), control).value(text).help(hint.trim());
         field.placeholder = blank.to_owned();
         field.is_listed_when_empty = true;
         if let Kind::Group { inputs, .. } = &input.kind {
             let changed = [ADD_ROW, REMOVE_ROW].map(|button| self.scope.request.form.get(button));
-            let has = |key: &str| changed.iter().any(|rows| rows.starts_with(&format!("{prefix}{key}")));
+            let has = |key: &str| {
+                let key = format!("{prefix}{key}");
+                changed.iter().any(|rows| rows.starts_with(&key)) || self.lost_files.contains(&key)
+            };
             field.is_open = fields(inputs).iter().any(|input| has(&input.key));
         }
+        field.is_lost = self.lost_files.contains(&key);
         field.is_needed = !input.is_optional;
-        field.error =
-            self.errors.iter().find(|error| error.field == key && !key.is_empty()).map(|error| error.text.clone());
+        field.error = error.map(|error| error.text.clone());
         field.suggestions = input.suggestions.iter().flat_map(|options| options.offered(&self.scope, &[])).collect();
         let chosen = input.text_of(get(document, &input.name));
         input.branches.iter().fold(field, |field, branch| {
@@ -141,7 +151,7 @@ impl Controls<'_> {
 impl Input {
     /// Returns this input as a field of a hand-written form, showing its text in `form`.
     pub fn field(&self, request: &PageRequest, form: &Fields) -> Field {
-        Controls { scope: Scope::new(request, form, &Value::Null), texts: form, errors: &[] }.field(
+        Controls { scope: Scope::new(request, form, &Value::Null), texts: form, errors: &[], lost_files: &[] }.field(
             self,
             "",
             &Value::Null,
@@ -156,7 +166,8 @@ impl Input {
             Kind::Percent => Some("%"),
             Kind::Megabytes => Some("MB"),
             Kind::Time => Some(lang.t("北京时间", "China time")),
-            _ => self.unit.as_ref().map(|unit| unit.get(lang)),
+            // A measure word needs a number before it.
+            _ => self.unit.as_ref().map(|unit| unit.get(lang).trim_start_matches('个')).filter(|unit| !unit.is_empty()),
         };
         let is_marked =
             self.is_optional && self.blank.is_none() && !matches!(self.kind, Kind::Rows(_) | Kind::Group { .. });

@@ -6,11 +6,14 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use mpss_http::ErrorCode;
 use serde_json::Value;
 
 use super::{Options, Scope, Words};
+use crate::layout::FormError;
 
 type Condition = dyn Fn(&Scope<'_>) -> bool + Send + Sync;
+type Check = dyn Fn(&Value, &Scope<'_>) -> Result<(), FormError> + Send + Sync;
 
 /// The declaration of a field, or of a group of fields.
 #[derive(Clone, Default)]
@@ -37,6 +40,7 @@ pub struct Input {
     pub(super) chars_max: Option<usize>,
     pub(super) recorded_as: Option<String>,
     pub(super) condition: Option<Arc<Condition>>,
+    pub(super) check: Option<Arc<Check>>,
     pub(super) suggestions: Option<Options>,
     pub(super) accept: &'static str,
     pub(super) branches: Vec<Branch>,
@@ -237,6 +241,27 @@ impl Input {
     /// Says what is allowed. The text replaces a general refusal of this field by the API.
     pub fn rule(self, zh: impl Into<String>, en: impl Into<String>) -> Self {
         Self { rule: Some(Words::new(zh, en)), ..self }
+    }
+
+    /// Checks a value that is not empty. The form shows the errors of all its inputs at once, whereas the API and
+    /// [`Task::finish`](super::Task::finish) report only the first.
+    pub fn check(self, check: impl Fn(&Value, &Scope<'_>) -> Result<(), FormError> + Send + Sync + 'static) -> Self {
+        Self { check: Some(Arc::new(check)), ..self }
+    }
+
+    /// Sets the [rule](Self::rule), and [checks](Self::check) it with `is_valid`. `code` is that of the API's refusal.
+    pub fn checked_rule(
+        self,
+        code: ErrorCode,
+        is_valid: fn(&str) -> bool,
+        zh: impl Into<String>,
+        en: impl Into<String>,
+    ) -> Self {
+        let rule = Words::new(zh, en);
+        Self { rule: Some(rule.clone()), ..self }.check(move |value, scope| match value.as_str() {
+            Some(text) if !is_valid(text) => Err(FormError::new("", rule.get(scope.lang), code.code())),
+            _ => Ok(()),
+        })
     }
 
     /// Names the unit of a number.

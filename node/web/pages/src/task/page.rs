@@ -91,7 +91,7 @@ fn ask_for_subject(request: &PageRequest, task: &'static Task, link: &Fields, su
         None => None,
     };
     let mut page = View { task, scope }.page();
-    let controls = Controls { scope, texts: &request.query, errors: error.as_slice() };
+    let controls = Controls { scope, texts: &request.query, errors: error.as_slice(), lost_files: &[] };
     let form = kept().fold(Form::get(task.path()).vertical(), |form, (name, value)| form.hidden_as(name, value));
     page.form(form.fields(controls.fields(&[input], "", &Value::Null)).button(request.t("下一步", "Next")));
     page.render_with(StatusCode::OK, error)
@@ -121,6 +121,8 @@ async fn submit(mut request: PageRequest) -> PageResult {
     let view = View { task, scope: Scope { record: &record, ..Scope::new(&request, &link, &current) } };
     let opened = decode(request.form.get(OPENED)).unwrap_or_else(|| task.shown_values(&current));
     let mut shown = Shown::new(request.form.clone(), opened);
+    shown.lost_files = files.iter().map(|file| file.input.clone()).collect();
+    shown.lost_files.extend(upload.as_ref().filter(|file| !file.is_missing()).map(|_| FILE.to_owned()));
     if request.form.non_empty(REPLACED).is_some_and(|seen| view.replaced_mac().as_deref() != Some(seen)) {
         let text = request.t(
             "您填写期间，他人修改了现行内容，本次尚未提交。请核对本页显示的最新内容后再次提交。",
@@ -152,12 +154,10 @@ async fn submit(mut request: PageRequest) -> PageResult {
             ));
         }
     }
-    shown.lost_files = files.iter().map(|file| file.input.clone()).collect();
-    shown.lost_files.extend(upload.as_ref().filter(|file| !file.is_missing()).map(|_| FILE.to_owned()));
     if !reader.errors.is_empty() {
         return Ok(view.render(Shown { errors: reader.errors, status: StatusCode::BAD_REQUEST, ..shown }));
     }
-    if let Some(page) = view.compare(&shown.opened, &document, !files.is_empty() || upload.is_some()) {
+    if let Some(page) = view.compare(&shown, &document, !files.is_empty() || upload.is_some()) {
         return Ok(page);
     }
 
@@ -340,7 +340,7 @@ struct Shown {
     conflict: Option<Table>,
     /// The labels of the inputs that the link has filled in.
     proposed: Vec<&'static str>,
-    /// The controls in which the user has chosen a file. A page cannot fill them in again.
+    /// The controls in which the user has chosen a file. Only the script can fill them in again.
     lost_files: Vec<String>,
 }
 
@@ -389,10 +389,11 @@ impl<'a> View<'a> {
         page
     }
 
-    /// Returns the form again if `document` changes nothing, or if another user has changed the values since they were
-    /// `opened`.
-    fn compare(&self, opened: &Value, document: &Value, has_file: bool) -> Option<Response> {
+    /// Returns the form again if `document` changes nothing, or if another user has changed the values since the
+    /// `submitted` form was opened.
+    fn compare(&self, submitted: &Shown, document: &Value, has_file: bool) -> Option<Response> {
         let Self { task, scope } = self;
+        let opened = &submitted.opened;
         if scope.current.is_null() {
             return (!opened.is_null()).then(|| self.report_removal());
         }
@@ -420,6 +421,7 @@ impl<'a> View<'a> {
         );
         let mut shown = Shown::new(texts.into_iter().collect(), latest.clone());
         shown.is_unchanged = is_unchanged;
+        shown.lost_files.clone_from(&submitted.lost_files);
         if !is_unchanged {
             let text = scope.lang.t(
                 "您填写期间，他人修改了以下内容，本次尚未提交。表单已合并双方的修改，同一项以您填写的为准，请核对后再次提交。",
@@ -448,7 +450,7 @@ impl<'a> View<'a> {
         self.page().render_with(StatusCode::CONFLICT, Some(FormError::new("", text, CHANGED_MEANWHILE)))
     }
 
-    fn render(&self, mut shown: Shown) -> Response {
+    fn render(&self, shown: Shown) -> Response {
         let Self { task, scope } = self;
         let Scope { request, lang, link, current, .. } = *scope;
         let mut page = self.page();
@@ -477,22 +479,9 @@ impl<'a> View<'a> {
         if !shown.proposed.is_empty() {
             let labels = shown.proposed.join(lang.t("、", ", "));
             page.note(&lang.t(
-                format!("提交前请核对已预填的内容：{labels}。"),
+                format!("以下项目由链接带入，提交前请核对：{labels}。"),
                 format!("The link has filled in these fields, so check them before you submit: {labels}."),
             ));
-        }
-
-        let again = lang.t("文件未保留，请重新选择。", "The file was not kept. Choose it again.");
-        // An error without a field would be hidden by the list of invalid fields.
-        if shown
-            .errors
-            .first()
-            .is_some_and(|error| fields(&task.inputs).iter().any(|input| error.field.starts_with(&input.key)))
-        {
-            let lost = shown.lost_files.iter().map(|key| FormError::new(key, again, ErrorCode::MissingField.code()));
-            shown.errors.extend(lost);
-        } else if !shown.lost_files.is_empty() {
-            page.note(again);
         }
 
         let has_file = task.count(|kind| matches!(kind, Kind::File | Kind::Attachment)) > 0;
@@ -506,7 +495,11 @@ impl<'a> View<'a> {
         });
         let texts: Fields = texts.collect();
         let mut controls =
-            Controls { scope: *scope, texts: &texts, errors: &shown.errors }.fields(&task.inputs, "", current);
+            Controls { scope: *scope, texts: &texts, errors: &shown.errors, lost_files: &shown.lost_files }.fields(
+                &task.inputs,
+                "",
+                current,
+            );
         let needs_approval = request.principal.as_deref().is_some_and(|user| task.operation.needs_approval(user));
         if needs_approval
             && !fields(&task.inputs).iter().any(|input| ["reason", "note", "memo"].contains(&input.name.as_str()))

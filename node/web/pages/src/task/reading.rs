@@ -58,7 +58,7 @@ pub(super) fn fill(inputs: &[Input], prefix: &str, document: &Value, texts: &mut
                 all.iter().enumerate().for_each(|(number, row)| fill_row(rows, &key, number, row, texts));
             }
             Kind::Duration => {
-                let (number, unit) = text.split_once(' ').unwrap_or(("", "min"));
+                let (number, unit) = text.split_once(' ').unwrap_or_else(|| ("", input.default_unit()));
                 texts.extend([(unit_key(&key), unit.to_owned()), (key, number.to_owned())]);
             }
             Kind::File | Kind::Attachment | Kind::Hidden | Kind::Fixed(_) => {}
@@ -138,7 +138,7 @@ impl<'a> Reader<'a> {
                 Kind::File | Kind::Attachment => Ok(old.clone()),
                 Kind::Fixed(value) => Ok(value.clone()),
                 Kind::Rows(rows) if self.form.has(&key) => self.read_rows(input, rows, [&key, &path], &old),
-                _ => input.read_value(&scope, self.form, &key, &old),
+                _ => input.read_value(&scope, self.form, &key, &old).and_then(|new| input.checked(&scope, new)),
             };
             match result {
                 Ok(new) => {
@@ -228,6 +228,12 @@ impl Input {
     /// The error says what is allowed, in the language of the request.
     pub fn read(&self, request: &PageRequest, form: &Fields) -> Result<Value, FormError> {
         self.read_value(&Scope::new(request, form, &Value::Null), form, &self.key, &Value::Null)
+    }
+
+    /// Returns `value` if it is empty or passes the input's [check](Self::check).
+    fn checked(&self, scope: &Scope<'_>, value: Value) -> Result<Value, FormError> {
+        self.check.as_ref().filter(|_| !value.is_null()).map_or(Ok(()), |check| check(&value, scope))?;
+        Ok(value)
     }
 
     /// Returns the text of the control `key`, in the form of [`Self::text_of`].

@@ -4,7 +4,8 @@ use std::ops::RangeInclusive;
 
 use mpss_core::amount::{parse_yuan, plain_yuan, yuan};
 use mpss_domain::base::notation::plain_chars;
-use mpss_domain::{BusinessDay, LogTime, Msisdn};
+use mpss_domain::policy::PolicyType;
+use mpss_domain::{BusinessDay, LogTime, Money, Msisdn};
 use mpss_http::ErrorCode;
 use mpss_values::{Timestamp, YuanSum};
 use serde_json::Value;
@@ -15,7 +16,7 @@ use crate::lang::Lang;
 use crate::layout::{self, FormError, china_time};
 
 /// The name of each unit of time in a form, its length in ms, and its Chinese and English label.
-pub(super) const TIME_UNITS: [(&str, i128, &str, &str); 5] = [
+const TIME_UNITS: [(&str, i128, &str, &str); 5] = [
     ("d", 86_400_000, "天", "days"),
     ("h", 3_600_000, "小时", "hours"),
     ("min", 60_000, "分钟", "minutes"),
@@ -26,6 +27,11 @@ const PPM_PER_CENT: i128 = 10_000;
 const MIB: i128 = 1 << 20;
 /// An upper bound from which a range is described as having none.
 const UNBOUNDED: i64 = i32::MAX as i64;
+
+/// Returns `true` if the end of `range` is only the limit of a type.
+fn is_unbounded(range: &RangeInclusive<i64>) -> bool {
+    [UNBOUNDED, u32::MAX.into(), PolicyType::NUMBER_MAX, i64::MAX].contains(range.end())
+}
 
 /// Returns `value / scale` as a decimal. The only prime factors of `scale` must be 2 and 5.
 fn decimal(value: i128, scale: i128) -> String {
@@ -134,7 +140,7 @@ impl Input {
             (Kind::Megabytes, Some(bytes)) => format!("{} MB", decimal(bytes, MIB)),
             (Kind::Duration, Some(ms)) => u64::try_from(ms).map_or_else(|_| text.into(), |ms| lang.exact_duration(ms)),
             (Kind::Number, Some(_)) => {
-                self.unit.as_ref().map_or(text.into(), |unit| format!("{text} {}", unit.get(lang)))
+                format!("{text} {}", self.unit.as_ref().map_or("", |unit| unit.get(lang))).trim_end().to_owned()
             }
             (Kind::Time, _) => timestamp(text).map_or_else(|| text.into(), |time| china_time(time, 19)),
             (Kind::YesNo | Kind::Switch, _) if text == "true" => lang.t("是", "Yes").into(),
@@ -146,11 +152,57 @@ impl Input {
     /// Says that the value must be in `range`, in the user's units.
     pub(super) fn range_rule(&self, lang: Lang, range: &RangeInclusive<i64>) -> String {
         let [min, max] = [range.start(), range.end()].map(|bound| self.words(lang, &bound.to_string()));
-        if [UNBOUNDED, u32::MAX.into(), i64::MAX].contains(range.end()) {
+        if is_unbounded(range) {
             lang.t(format!("不能小于 {min}。"), format!("Enter at least {min}."))
         } else {
             lang.t(format!("应在 {min} 至 {max} 之间。"), format!("Enter a value from {min} to {max}."))
         }
+    }
+
+    /// States the range of a quantity before it is entered; `None` if nobody would expect a wider one.
+    pub(super) fn range_hint(&self, lang: Lang) -> Option<String> {
+        let widest = match &self.kind {
+            Kind::Lines(line) => return line.range_hint(lang),
+            Kind::Yuan => Money::REQUEST_MAX.as_fen(),
+            Kind::Percent => 1_000_000,
+            Kind::Number | Kind::Duration | Kind::Megabytes => i64::MAX,
+            _ => return None,
+        };
+        let range = self.range.as_ref()?;
+        let has_min = *range.start() > 1;
+        if is_unbounded(range) || *range.end() >= widest {
+            return has_min.then(|| self.range_rule(lang, &(*range.start()..=i64::MAX)));
+        }
+        if has_min || matches!(self.kind, Kind::Number) {
+            return Some(self.range_rule(lang, range));
+        }
+        // A minimum of one millisecond or one byte is not worth stating.
+        Some(self.maximum_rule(lang, *range.end()))
+    }
+
+    fn maximum_rule(&self, lang: Lang, max: i64) -> String {
+        let max = self.words(lang, &max.to_string());
+        lang.t(format!("不能大于 {max}。"), format!("Enter at most {max}."))
+    }
+
+    /// Returns `true` if a unit of `size` ms is neither longer than the longest duration, nor finer than the shortest
+    /// one needs.
+    fn suits(&self, size: i128) -> bool {
+        let (min, max) = self.range.clone().map_or((0, i64::MAX), RangeInclusive::into_inner);
+        let shortest = i128::from(min.max(1_000).min(max));
+        size <= i128::from(max) && TIME_UNITS.into_iter().all(|(_, other, ..)| other <= size || other > shortest)
+    }
+
+    /// Returns the name and the label of each unit that suits this duration, and of the `selected` one.
+    pub(super) fn offered_units(&self, lang: Lang, selected: &str) -> Vec<(&'static str, &'static str)> {
+        let offered = TIME_UNITS.into_iter().filter(|(name, size, ..)| *name == selected || self.suits(*size));
+        offered.map(|(name, _, zh, en)| (name, lang.t(zh, en))).collect()
+    }
+
+    /// Returns the unit with which an empty duration starts: minutes, or else the longest unit that suits it.
+    pub(super) fn default_unit(&self) -> &'static str {
+        let suitable = TIME_UNITS.into_iter().filter(|(_, size, ..)| self.suits(*size));
+        suitable.map(|(name, ..)| name).min_by_key(|name| *name != "min").unwrap_or("min")
     }
 
     pub(super) fn error(&self, code: ErrorCode, text: &str) -> FormError {
@@ -227,11 +279,7 @@ impl Input {
                 && *range.end() >= UNBOUNDED
                 && !matches!(self.kind, Kind::Yuan | Kind::Duration) =>
             {
-                let max = self.words(lang, &range.end().to_string());
-                Err(self.error(
-                    ErrorCode::OutOfRange,
-                    &lang.t(format!("不能大于 {max}。"), format!("Enter at most {max}.")),
-                ))
+                Err(self.error(ErrorCode::OutOfRange, &self.maximum_rule(lang, *range.end())))
             }
             _ => Err(self.error(ErrorCode::OutOfRange, &self.range_rule(lang, &range))),
         }
