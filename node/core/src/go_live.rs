@@ -48,7 +48,7 @@ fn of_staff(state: &State, now: LogTime) -> Vec<GoLiveItem> {
         (count < 2).then(|| {
             item(
                 format!("role:{role}"),
-                format!("{role_zh}至少需要 2 名，现已激活 {count} 名，无法复核{zh}。请激活已邀请的人员，或新增员工。"),
+                format!("{role_zh}至少需要 2 名，现已激活 {count} 名，无法复核{zh}。请激活已邀请的人员，或新增人员。"),
                 format!("The role {role} has {count} of 2 active users, so {en} cannot be approved. Open the pending invitations, or run `mpss admin user add`."),
             )
         })

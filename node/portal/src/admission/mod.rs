@@ -84,6 +84,9 @@ async fn show(request: PageRequest) -> PageResult {
     let mut page = PageBuilder::new(&request, &row.name, &format!("{APPLICATIONS}/{id}"));
     let values = [("id", request.id())];
     match &row.status {
+        AdmissionStatus::InReview if !request.can(Permission::SpAdmit) => {
+            page.note(lang.t("本申请正在等待审核员审核。", "This application awaits a reviewer."));
+        }
         AdmissionStatus::InReview if request.staff_name() == Some(&row.by) => {
             page.note(lang.t(
                 "本申请由您录入，须由另一名审核员审核。",

@@ -47,6 +47,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         .field(day("from", lang.t("开始日期", "Start date")))
         .field(day("until", lang.t("结束日期", "End date")));
     page.form(period.button(lang.t("查询", "Search")));
+    page.links(statement::shortcuts(&request, &path).map(|(label, link)| Cell::text(label).link(link)).into());
     let found = match found {
         Ok(found) => found,
         Err(problem) => return Ok(page.render(Some(&problem))),

@@ -3,7 +3,7 @@
 use mpss_accounting::pages::overview::tasks;
 use mpss_client::approvals::ApprovalResponse;
 use mpss_client::compliance::merchants::REVIEW_DAYS_AHEAD;
-use mpss_client::{Request, endpoints};
+use mpss_client::{AlarmState, Request, endpoints};
 use mpss_domain::products::ProductStatus;
 use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::staff::Permission;
@@ -84,7 +84,9 @@ fn own_tasks(console: &Console<'_>, approvals: usize) -> Vec<(&'static str, &'st
         all.extend(own.map(|(_, name, path, count)| (name, path, count)));
     }
     if request.can(Permission::GroupRead) && request.can(Permission::AlarmAcknowledge) {
-        all.push((console.t("处理告警", "Handle alarms"), ALARMS, request.portal.alarms().open().len()));
+        let unacknowledged =
+            request.portal.alarms().open().iter().filter(|alarm| alarm.state == AlarmState::Open).count();
+        all.push((console.t("处理告警", "Handle alarms"), ALARMS, unacknowledged));
     }
     all
 }

@@ -77,11 +77,11 @@ fn employee_roles() -> Input {
         Role::National => scope.request.portal.province().is_national(),
         role => !matches!(role, Role::Sp | Role::Corporate | Role::Monitor),
     })
+    .check(check_roles)
 }
 
-fn check_roles(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
-    let chosen: Vec<_> =
-        body["roles"].as_array().into_iter().flatten().filter_map(|name| role_named(name.as_str()?)).collect();
+fn check_roles(names: &Value, scope: &Scope<'_>) -> Result<(), FormError> {
+    let chosen: Vec<_> = names.as_array().into_iter().flatten().filter_map(|name| role_named(name.as_str()?)).collect();
     let lang = scope.lang;
     let conflicts = |one: Role| {
         let others = chosen.iter().filter(|other| one.conflicts_with(**other));
@@ -103,7 +103,13 @@ fn check_roles(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
 fn new_name(zh: &str, en: &str, example: &str) -> Input {
     let zh_rule = format!("1 至 32 位小写字母、数字、连字符或下划线，如 {example}。");
     let en_rule = format!("1 to 32 lower-case letters, digits, hyphens or underscores, such as {example}.");
-    text("id", zh, en).chars_max(32).hint(&zh_rule, &en_rule).rule(zh_rule, en_rule)
+    let is_valid = |name: &str| mpss_api::names::name("id", name).is_ok();
+    text("id", zh, en).chars_max(32).hint(&zh_rule, &en_rule).checked_rule(
+        ErrorCode::InvalidId,
+        is_valid,
+        zh_rule,
+        en_rule,
+    )
 }
 
 fn user() -> Input {
@@ -111,14 +117,11 @@ fn user() -> Input {
 }
 
 fn own_number() -> Input {
-    // A masked number stands for the one on file, so this is not a phone input.
-    text("msisdn", "本人手机号码", "Own phone number")
-        .optional()
-        .rule("请输入 11 位手机号码。", "Enter a mobile number of 11 digits.")
-        .hint(
-            "用于回避：该人员不能经办或复核涉及此号码的业务。",
-            "The user cannot request or approve anything that concerns this number.",
-        )
+    // The masked number on file is not parsed while it is unchanged.
+    input::phone("msisdn", "本人手机号码", "Own phone number").optional().hint(
+        "用于回避：该人员不能经办或复核涉及此号码的业务。",
+        "The user cannot request or approve anything that concerns this number.",
+    )
 }
 
 fn company_account() -> Input {
@@ -135,9 +138,8 @@ fn user_tasks() -> Vec<Task> {
     let adding = |task: Task| task.inputs([new_name("登录名", "User name", "zhangwei")]).receipt(add_invitation);
     let company = || choice("corporate_id", "集团客户", "Company", Options::companies());
     vec![
-        adding(Task::new("add_user", "新增员工", "Add an employee"))
-            .inputs([employee_roles(), own_number(), company_account()])
-            .finish(check_roles),
+        adding(Task::new("add_user", "新增人员", "Add a user"))
+            .inputs([employee_roles(), own_number(), company_account()]),
         adding(Task::new("add_user", "新增商户账号", "Add a merchant's user").named("add_merchant_user"))
             .inputs([input::merchant("sp_id"), roles(|_, role| role == Role::Sp).initial(json!([Role::Sp.name()]))]),
         adding(Task::new("add_user", "新增集团管理员", "Add a company's administrator").named("add_company_user"))
@@ -151,8 +153,7 @@ fn user_tasks() -> Vec<Task> {
                 company().shown_if(|scope| !scope.current["corporate_id"].is_null()),
                 own_number(),
                 company_account(),
-            ])
-            .finish(check_roles),
+            ]),
         Task::new("invite_user", "重置登录", "Reset the sign-in")
             .subject(user())
             .intro(

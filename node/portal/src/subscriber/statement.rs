@@ -3,7 +3,7 @@
 use askama::Template;
 use mpss_api::ApiProblem;
 use mpss_client::{AccountResponse, StatementEntry, StatementResponse, endpoints};
-use mpss_domain::BusinessDay;
+use mpss_domain::{BusinessDay, LogTime, Month};
 use mpss_http::ErrorCode;
 use mpss_http::percent::encoded;
 use mpss_pages::labelled::Labelled;
@@ -25,6 +25,7 @@ struct StatementPage {
     lines: Vec<Line>,
     from: String,
     until: String,
+    shortcuts: [(&'static str, String); 2],
     /// URL of the next older page.
     earlier: Option<String>,
     /// `true` if a lost record hides older entries.
@@ -63,7 +64,18 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
         format!("{path}?{}&{}&cursor={}", days[0], days[1], encoded(cursor))
     });
     let lines = with_titles(&request, entries).await;
-    Ok(request.render(status, &StatementPage { p, account, lines, from, until, earlier, incomplete }))
+    let shortcuts = shortcuts(&request, &path);
+    Ok(request.render(status, &StatementPage { p, account, lines, from, until, shortcuts, earlier, incomplete }))
+}
+
+/// Returns the label and the URL of the statement at `path` for this month and for the last.
+pub(crate) fn shortcuts(request: &PageRequest, path: &str) -> [(&'static str, String); 2] {
+    let current = Month::at(LogTime(request.portal.now_ms()));
+    let months = [(request.t("本月", "This month"), current), (request.t("上月", "Last month"), current.minus(1))];
+    months.map(|(label, month)| {
+        let [from, until] = [month.first_day(), month.last_day()].map(|day| day.to_string());
+        (label, request.link(path, &[("from", &from), ("until", &until), ("cursor", "")]))
+    })
 }
 
 /// Adds display names to the entries and orders them newest first.

@@ -55,7 +55,7 @@ const fn everyday_tasks(role: Role) -> &'static [(&'static str, &'static str, &'
             (NUMBER_PLAN, "更新号段表", "Update the number plan"),
         ],
         Role::Security => &[
-            ("/tasks/add_user?back=/users", "新增员工", "Add an employee"),
+            ("/tasks/add_user?back=/users", "新增人员", "Add a user"),
             (USERS, "变更角色或重置登录", "Change roles or reset a sign-in"),
             (TOKENS, "吊销令牌", "Revoke a token"),
         ],

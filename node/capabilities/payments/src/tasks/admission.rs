@@ -3,10 +3,12 @@
 use mpss_api::ApiProblem;
 use mpss_client::endpoints;
 use mpss_compliance::pages::merchants::grade_table;
+use mpss_domain::base::credit_code::CreditCode;
 use mpss_domain::sps::admission::AdmissionStatus;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, LogTime, Refusal, State};
 use mpss_http::ErrorCode;
+use mpss_http::validation::field;
 use mpss_http::validation::text::CODE_CHARS_MAX;
 use mpss_pages::labelled::Selectable;
 use mpss_pages::lang::Lang;
@@ -52,6 +54,7 @@ fn number(document: &str) -> Input {
 fn valid_until(document: &str) -> Input {
     day(format!("{document}.valid_until"), "有效期至", "Valid until")
         .hint("长期有效的，请填 2099-12-31。", "If it does not expire, enter 2099-12-31.")
+        .check(check_not_expired)
 }
 
 fn scan(document: &str) -> Input {
@@ -74,7 +77,13 @@ fn application_task() -> Task {
         text("name", "商户名称", "Name of the merchant")
             .hint("与营业执照一致，也是结算账户的户名。", "As on the licence. The bank account must have this name."),
         text("profile.credit_code", "统一社会信用代码", "Unified social credit code")
-            .hint("营业执照上的 18 位代码。", "The 18 characters on the licence."),
+            .hint("营业执照上的 18 位代码。", "The 18 characters on the licence.")
+            .checked_rule(
+                ErrorCode::InvalidValue,
+                |code| code.parse::<CreditCode>().is_ok(),
+                "统一社会信用代码有误，请对照营业执照核对全部 18 位。",
+                "This credit code is not valid. Compare its 18 characters with the licence.",
+            ),
         valid_until(LICENCE),
         scan(LICENCE),
     ];
@@ -96,14 +105,18 @@ fn application_task() -> Task {
     ];
     let account = [
         text("settlement_bank", "开户银行", "Bank").hint("如中国工商银行广州分行。", "With its branch."),
-        text("settlement_account", "银行账号", "Account number")
-            .rule("请输入 8 至 32 位数字的银行账号。", "Enter an account number of 8 to 32 digits."),
+        text("settlement_account", "银行账号", "Account number").checked_rule(
+            ErrorCode::InvalidValue,
+            |number| field::bank_account("settlement_account", number).is_ok(),
+            "请输入 8 至 32 位数字的银行账号。",
+            "Enter an account number of 8 to 32 digits.",
+        ),
     ];
     Task::new("request_sp_admission", "新增商户：录入申请", "Add a merchant: the application")
         .button("新增商户", "Add a merchant")
         .intro(
-            "提交后由另一名审核员审核，再按清单完成协议与费率、账号、商品和首笔交易。",
-            "Another reviewer checks the application. A checklist then leads through the agreement, the fees, a user, a product and the first sale.",
+            "提交后由审核员审核（不能是录入人本人），再按清单完成协议与费率、账号、商品和首笔交易。",
+            "A reviewer other than you checks the application. A checklist then leads through the agreement, the fees, a user, a product and the first sale.",
         )
         .inputs([
             group("营业执照", "Business licence", licence),
@@ -112,16 +125,15 @@ fn application_task() -> Task {
             group("结算账户", "Settlement account", account),
             advanced("其他证照（选填）", "Other documents (optional)", others),
         ])
-        .finish(|body, scope| kinds().try_for_each(|(name, ..)| check_not_expired(body, name, scope)))
         .sends(|request, submission| Box::pin(send_application(request, submission)))
         .submit("提交审核", "Submit for review")
-        .done("申请已提交，请通知另一名审核员审核。", "The application was submitted. Ask another reviewer to check it.")
+        .done("申请已提交，等待审核员审核。", "The application was submitted, and awaits a reviewer.")
         .then(|response| Some(format!("{APPLICATIONS}/{}", response["application_id"].as_str()?)))
 }
 
-fn check_not_expired(body: &Value, document: &str, scope: &Scope<'_>) -> Result<(), FormError> {
+fn check_not_expired(valid_until: &Value, scope: &Scope<'_>) -> Result<(), FormError> {
     let today = LogTime(scope.request.portal.now_ms()).business_day();
-    let last_day = body[document]["valid_until"].as_str().and_then(|day| day.parse::<BusinessDay>().ok());
+    let last_day = valid_until.as_str().and_then(|day| day.parse::<BusinessDay>().ok());
     if last_day.is_none_or(|day| day >= today) {
         return Ok(());
     }
@@ -129,7 +141,7 @@ fn check_not_expired(body: &Value, document: &str, scope: &Scope<'_>) -> Result<
         "该证照已过期。有效期不能早于今天，请核对日期或向商户索取新证照。",
         "This document has expired. Check the date, or ask the merchant for a new one.",
     );
-    Err(FormError::new(&format!("{document}.valid_until"), text, Refusal::DocumentExpired.code()))
+    Err(FormError::new("", text, Refusal::DocumentExpired.code()))
 }
 
 /// Uploads the scan among `files` of the inputs called `name`, and names it in their `document`.
@@ -223,7 +235,6 @@ fn renewal_task() -> Task {
             valid_until(RENEWED).recorded_as("valid_until"),
             scan(RENEWED),
         ])
-        .finish(|body, scope| check_not_expired(body, RENEWED, scope))
         .sends(|request, mut submission| {
             Box::pin(async move {
                 attach(request, &submission.files, RENEWED, &mut submission.body[RENEWED]).await?;

@@ -1,8 +1,10 @@
 //! The alarm pages.
 
+use mpss_client::AlarmState;
 use mpss_domain::LogTime;
 use mpss_domain::alarms::{Alarm, AlarmCode, Severity};
 
+use super::forms::between;
 use super::staff::sign_in;
 use super::*;
 
@@ -23,6 +25,12 @@ async fn acknowledged_alarm_moves_to_its_tab_and_its_runbook_needs_no_session() 
     assert_eq!(browser.submit("/alarms", "/alarms", &form).await.location, "/alarms");
     assert!(!browser.get("/alarms").await.text.contains("/alarms/runbooks/test"));
     assert!(browser.get("/alarms?tab=acknowledged").await.text.contains("已通知值班"));
+    while alarms.open().iter().any(|alarm| alarm.object == object && alarm.state == AlarmState::Open) {
+        alarms.evaluations().changed().await.unwrap();
+    }
+    let tasks = between(&browser.get("/overview").await.text, "My tasks", "</section>").concat();
+    let count = between(&between(&tasks, "Handle alarms", "</li>").concat(), "warn\">", "<").concat();
+    assert!(count.parse().unwrap_or(0) < alarms.open().len(), "an acknowledged alarm is no task: {tasks}");
 
     let mut reviewer = site.browser();
     sign_in(&mut reviewer, "hua").await;

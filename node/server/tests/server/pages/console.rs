@@ -112,6 +112,28 @@ async fn invitation_has_no_host_that_the_browser_has_not_confirmed() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn new_user_with_a_grouped_phone_number_is_accepted() {
+    let (site, _) = site().await;
+    let mut maker = site.staff_user("an").await;
+    for (name, number) in [("one", "133 1234 5678"), ("two", "+86 133-1234-5679")] {
+        let added = maker.edit("/tasks/add_user", &[("id", name), ("roles", "reviewer"), ("msisdn", number)]).await;
+        assert!(added.text.contains(&format!("/operator/enrol?name={name}")), "{}", added.text);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_user_with_several_faults_gets_all_errors_at_once() {
+    let (site, _) = site().await;
+    let mut maker = site.staff_user("an").await;
+    maker.assert_contains("/tasks/add_user?lang=zh", &["<small>1 至 32 位小写字母"]).await;
+    let form = [("id", "张伟"), ("roles", "operator"), ("roles", "finance"), ("msisdn", "133")];
+    let page = maker.edit("/tasks/add_user", &form).await.text;
+    for name in ["id", "roles", "msisdn"] {
+        assert!(page.contains(&format!("id=\"{name}-wrong\"")), "{name}: {page}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn conflicting_roles_are_named() {
     let (site, _) = site().await;
     let form = [("id", "new"), ("roles", "operator"), ("roles", "finance")];

@@ -184,6 +184,36 @@ async fn faulty_application_shows_the_error_beside_its_field() {
     assert_eq!(site.node.context.replica.read(|state| state.sp_applications().count()), 0);
 }
 
+#[tokio::test(start_paused = true)]
+async fn application_with_several_faults_shows_all_and_marks_its_file_for_the_script() {
+    let site = Site::open().await;
+    let mut clerk = site.staff_user("wei").await;
+    clerk.assert_contains("/tasks/request_sp_admission", &["<script src=\"/console.js"]).await;
+    let faults =
+        [("profile.credit_code", "9135"), ("business_licence.valid_until", "2020-01-01"), ("settlement_account", "1")];
+    let mut form = application("2099-12-31");
+    form.retain(|(name, _)| faults.iter().all(|(faulty, _)| faulty != name));
+    form.extend(faults);
+    let page = clerk.edit("/tasks/request_sp_admission", &form).await.text;
+    for (name, _) in faults {
+        assert!(page.contains(&format!("id=\"{name}-wrong\"")), "{name}: {page}");
+    }
+    let licence = between(&page, "name=\"file.business_licence.scan\"", "</label>").concat();
+    assert!(licence.contains("class=\"wrong lost\">The file was not kept"), "{licence}");
+    assert_eq!(page.matches("wrong lost").count(), 1, "no other file was chosen");
+}
+
+#[tokio::test(start_paused = true)]
+async fn application_of_an_operator_is_linked_from_the_reviewers_approvals() {
+    let site = Site::open().await;
+    let mut clerk = Box::pin(site.staff_user("wei")).await;
+    let entered = clerk.edit("/tasks/request_sp_admission", &application("2099-12-31")).await.location;
+    assert!(!clerk.assert_contains(&entered, &["awaits a reviewer"]).await.contains("another reviewer"));
+    let notice = "await your review: 1";
+    assert!(!clerk.assert_contains("/operator/approvals", &[]).await.contains(notice));
+    Box::pin(site.staff_user("lin")).await.assert_contains("/operator/approvals", &[notice]).await;
+}
+
 /// Adds a product of the merchant's user, and puts it on sale.
 async fn publish(site: &Site, merchant: &mut Browser<'_>, title: &str, application: &str) -> ProductId {
     let terms = [("title", title), ("application", application), ("scope", "local"), ("price", "1")];

@@ -30,6 +30,7 @@ async fn edit_in_staff_units_changes_only_its_keys_and_is_listed_by_person() {
     maker.edit("/tasks/set_policy_standard_fees", &[("disclosures.fees.shopping.ppm", "0.6")]).await;
     let shown = ["已完结交易的保存期", ">90 天<", ">180 天<", "标准手续费 · 购物 · 费率", ">0.6%<"];
     let page = checker.assert_contains(APPROVALS, &shown).await;
+    assert!(page.contains("href=\"/policies/standard-fees\">标准手续费<"), "the subject is the topic: {page}");
     assert!(!page.contains("retention_ms") && !page.contains("冲正时限"), "{page}");
 
     // Requests for different keys do not outdate each other.
@@ -132,4 +133,21 @@ async fn accounting_topics_and_forms_need_their_permissions() {
     site.staff_user("mei").await.get("/policies").await.assert_error(404, "not_found");
     let page = site.staff_user("wei").await.assert_contains("/policies/awards", &["/tasks/set_policy_awards"]).await;
     assert!(!page.contains("publish_policy"), "only the national platform publishes: {page}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn duration_before_any_refusal_states_its_range_and_offers_suitable_units() {
+    let (site, _) = site().await;
+    let form = site.staff_user("wei").await.open_form("/tasks/set_policy_password?lang=zh").await;
+    let field = between(&form.html, "name=\"service.reset_code_ms\"", "</div>").concat();
+    assert!(field.contains("应在 5 分钟 至 1 小时 之间。"), "{field}");
+    let units = form.controls.iter().find(|control| control.name == "service.reset_code_ms.unit").unwrap();
+    assert_eq!(units.options, ["h", "min"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unit_in_a_label_has_no_measure_word() {
+    let (site, _) = site().await;
+    let mut maker = site.staff_user("wei").await;
+    maker.assert_contains("/tasks/set_policy_disputes?lang=zh", &["商户答复时限（工作日）"]).await;
 }

@@ -75,17 +75,25 @@ pub(crate) fn describe(request: &PageRequest, approval: &ApprovalResponse) -> De
         Some([entry.full_name(lang), entry.text(lang, &setting.value)].map(Cell::text))
     });
     let equal = Table::new(lang.t(["配置项", "取值"], ["Setting", "Value"])).side_by_side().with_rows(equal);
+    let mut topics: Vec<_> = policy_keys::listed()
+        .filter(|entry| settings.iter().any(|setting| setting.key == entry.key))
+        .map(|entry| entry.topic)
+        .collect();
+    topics.dedup_by_key(|topic| topic.id);
+    let titles: Vec<_> = topics.iter().map(|topic| policy_keys::pick(lang, topic.title)).collect();
+    let titles = titles.join(lang.t("、", ", "));
+    let link = if let [only] = topics[..] { format!("{POLICIES}/{}", only.id) } else { POLICIES.to_owned() };
     let subject = match (is_cancellation, approval.permission == Permission::PolicyPublish.rule().name) {
-        (true, _) => lang.t("取消待生效的策略变更", "Cancellation of a scheduled change"),
-        (false, true) => lang.t("全国各省的策略", "The policies of all provinces"),
-        (false, false) => lang.t("策略", "Policies"),
+        (true, _) => Cell::text(lang.t("取消待生效的策略变更", "Cancellation of a scheduled change")).caption(titles),
+        (false, true) => Cell::text(lang.t("全国各省的策略", "The policies of all provinces")).caption(titles),
+        (false, false) => Cell::text(titles),
     };
     let heading = match is_cancellation {
         true => lang.t("将被取消的变更", "The change to cancel"),
         false => lang.t("变更内容", "Changes"),
     };
     Description {
-        subject: Cell::text(subject).link(POLICIES),
+        subject: subject.link(link),
         facts: vec![(lang.t("生效时间", "Active from"), from)],
         tables: vec![
             (heading, table(request, &changes)),
