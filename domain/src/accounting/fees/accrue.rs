@@ -1,11 +1,14 @@
 //! Accrual of an SP's clearing entries, fees and revenue shares on delivery, reversal and refund.
 
+use std::collections::BTreeSet;
+
 use mpss_mutants::{Mutant, is_planted};
 
 use crate::accounting::clearing::{ClearingEntry, ClearingKind, Detail, write};
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::fees::{AppliedFee, FeePlan, FeeRule, RefundFee, part_of};
 use crate::accounting::posting;
+use crate::accounting::terms::set::add_differences;
 use crate::base::ids::{AnyId, OrderId, SpId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
@@ -67,9 +70,10 @@ impl State {
     }
 }
 
-/// Returns the plan with the latest start on or before `day`, and its index. On a tie, the last approved plan wins.
+/// Returns the last approved plan that has begun by `day`, and its index. Like an agreement, a plan therefore cancels
+/// those that are scheduled for later.
 fn active_plan(plans: &[FeePlan], day: BusinessDay) -> Option<(usize, &FeePlan)> {
-    plans.iter().enumerate().filter(|(_, plan)| plan.valid_from <= day).max_by_key(|(_, plan)| plan.valid_from)
+    plans.iter().enumerate().rfind(|(_, plan)| plan.valid_from <= day)
 }
 
 /// Adds a fee plan.
@@ -190,10 +194,19 @@ fn write_entry(state: &State, order: &Order, sp: SpId, kind: ClearingKind, id: A
 
 impl StaffCommand for FeePlan {
     fn case(&self, state: &State) -> Case {
-        // The latest plan may start later, and a comparison with it would hide what changes on the first day.
-        let mut current = state.fee_plan_draft(self.sp, self.valid_from).to_terms_json();
+        let plans = state.fee_plans(self.sp);
+        let terms_on =
+            |day| FeePlan { valid_from: self.valid_from, ..state.fee_plan_draft(self.sp, day) }.to_terms_json();
+        let after = self.to_terms_json();
+        // The checker sees what changes on the first day, and the other terms that change on any later one.
+        let mut current = terms_on(self.valid_from);
+        let later: BTreeSet<_> =
+            plans.iter().map(|plan| plan.valid_from).filter(|day| *day > self.valid_from).collect();
+        for day in later {
+            add_differences(&mut current, &terms_on(day), &after);
+        }
         current["valid_from"] =
             state.fee_plan_on(self.sp, self.valid_from).map(|own| own.valid_from.to_string()).into();
-        Case::new(Permission::AgreementSet, self.sp).before(current).after(self.to_terms_json())
+        Case::new(Permission::AgreementSet, self.sp).before(current).undoes(plans.len()).after(after)
     }
 }

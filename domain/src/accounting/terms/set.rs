@@ -128,7 +128,7 @@ fn terms_json(agreement: &Agreement) -> Value {
 }
 
 /// Copies into `before` the values of `other` for the terms in which `before` does not differ from `after`.
-fn add_differences(before: &mut Value, other: &Value, after: &Value) {
+pub(crate) fn add_differences(before: &mut Value, other: &Value, after: &Value) {
     if before == after {
         other.clone_into(before);
     } else if let (Value::Object(fields), Value::Object(_), Value::Object(_)) = (before, other, after) {

@@ -40,24 +40,32 @@ pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<De
     };
     let titled = |zh: &'static str, en: &'static str| about(Cell::text(console.t(zh, en)));
     // The first day of the current terms is no term that changes.
-    let dated = |party: &Counterparty, day: BusinessDay| {
+    let dated = |party: &Counterparty, day: BusinessDay, cancelled: Option<BusinessDay>| {
         let remark =
             if day < console.today() { console.t("追溯适用于以往日期", "Also for past days") } else { "" };
-        let facts = vec![(console.t("生效日期", "Valid from"), Cell::day(day).caption(remark))];
+        let mut facts = vec![(console.t("生效日期", "Valid from"), Cell::day(day).caption(remark))];
+        facts.extend(cancelled.map(|from| {
+            let text = console.t(format!("已排定自 {from} 起的变更"), format!("The change scheduled from {from}"));
+            (console.t("同时取消", "Also cancels"), Cell::text(text))
+        }));
         Description { facts, covered: &["valid_from"], ..named(party) }
     };
     Some(match command {
         Command::SetAgreement(agreement) => {
             let party = &agreement.counterparty;
-            let mut description = dated(party, agreement.valid_from);
+            let first = agreement.valid_from.max(console.today());
+            let cancelled = agreements::next_agreement_change(state, party, first);
+            let mut description = dated(party, agreement.valid_from, cancelled);
             if !party.is_custody() {
-                let payment =
-                    agreements::next_payment(console, &agreement.settle, agreement.valid_from.max(console.today()));
+                let payment = agreements::next_payment(console, &agreement.settle, first);
                 description.facts.push((console.t("生效后的结算安排", "Settlement from then"), payment));
             }
             description
         }
-        Command::SetFeePlan(plan) => dated(&Counterparty::Sp(plan.sp), plan.valid_from),
+        Command::SetFeePlan(plan) => {
+            let cancelled = agreements::next_fee_change(state, plan.sp, plan.valid_from);
+            dated(&Counterparty::Sp(plan.sp), plan.valid_from, cancelled)
+        }
         Command::SetPayoutAccount(account) => named(&account.counterparty),
         Command::SetAccountingPolicy(_) => titled("账务策略", "Accounting policy"),
         Command::SetChart(_) => titled("会计科目表", "Chart of accounts"),

@@ -39,7 +39,6 @@ pub(super) fn task() -> Task {
         .finish(|body, scope| {
             check_channel_fees(body, scope)?;
             schedule::complete_day(body, scope)?;
-            // A new version ends all scheduled ones, even if it begins before them.
             schedule::check_replacement(body, scope)
         })
 }

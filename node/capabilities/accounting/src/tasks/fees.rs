@@ -134,9 +134,6 @@ fn explain_origin(page: &mut PageBuilder<'_>, scope: &Scope<'_>) {
         ));
     }
     schedule::explain(page, scope, "set_fee_plan", "id");
-    if current["scheduled_from"].is_string() {
-        page.hint(lang.t("更早生效的修改，只适用到该变更生效之前。", "An earlier change applies only until that day."));
-    }
 }
 
 /// Applies `change` to each rule. The approvals page also offers other documents, which have none.
@@ -234,14 +231,10 @@ fn write_plan(body: &mut Value, scope: &Scope<'_>) -> Result<(), FormError> {
     check_shares(lang, &rows("shares"))?;
     schedule::complete_day(body, scope)?;
     let earliest = scope.current["valid_from"].as_str().unwrap_or_default();
-    let day = body["valid_from"].as_str().unwrap_or(earliest);
-    // An earlier plan leaves the scheduled one in place.
-    match scope.current["scheduled_from"].as_str() {
-        Some(scheduled) if day >= scheduled => schedule::check_replacement(body, scope)?,
-        Some(scheduled) if body[schedule::REPLACES] == true => return Err(schedule::too_early(scope, scheduled)),
-        _ if day < earliest => return Err(schedule::too_early(scope, earliest)),
-        _ => {}
+    if body["valid_from"].as_str().is_some_and(|day| day < earliest) {
+        return Err(schedule::too_early(scope, earliest));
     }
+    schedule::check_replacement(body, scope)?;
     let general = body["general"].take();
     body["rules"] = [general].into_iter().chain(exceptions).collect();
     Ok(())

@@ -17,7 +17,7 @@ use super::invalid;
 /// The field of a link with the day whose terms the form starts from.
 const SHOWN_DAY: &str = "terms_of";
 /// The input with which the user gives up the scheduled terms.
-pub(super) const REPLACES: &str = "replaces_scheduled";
+const REPLACES: &str = "replaces_scheduled";
 
 /// Returns the day whose terms the form shows.
 pub(super) fn shown_day(link: &Fields, earliest: BusinessDay) -> BusinessDay {
@@ -35,8 +35,8 @@ pub(super) fn mark(terms: &mut Value, is_scheduled: bool, next: Option<BusinessD
 pub(super) fn inputs(zh: &str, en: &str) -> [Input; 4] {
     let valid_from = || input::day("valid_from", "生效日期", "Valid from").fresh().optional();
     let replaces = input::yes_no(REPLACES, "取代已排定的变更", "Replace the scheduled change").local().hint(
-        "选“是”，则以本表的全部内容取代。要撤销，不改其他各项，生效日期填其生效日；要推迟，撤销后重新排定。",
-        "If so, all terms of this form replace it. To withdraw it, enter its first day and change nothing else. To postpone it, withdraw it and schedule it again.",
+        "选“是”，则以本表的全部内容取代。只想撤销的，不改其他各项即可；要推迟，撤销后重新排定。",
+        "If so, all terms of this form replace it. To withdraw it, change nothing else. To postpone it, withdraw it and schedule it again.",
     );
     [
         input::hidden(SHOWN_DAY).optional().local(),
@@ -87,9 +87,20 @@ pub(super) fn too_early(scope: &Scope<'_>, first: &str) -> FormError {
     invalid("valid_from", &scope.lang.t(format!("不能早于 {first}。"), format!("The earliest day is {first}.")))
 }
 
-/// Checks that the user agrees to replace the scheduled terms, if there are any.
+/// Checks that the user agrees to replace the scheduled terms, if there are any. New terms cancel the scheduled ones
+/// unless they begin after them.
 pub(super) fn check_replacement(body: &Value, scope: &Scope<'_>) -> Result<(), FormError> {
-    let Some(day) = scope.current["scheduled_from"].as_str().filter(|_| body[REPLACES] != true) else { return Ok(()) };
+    let Some(day) = scope.current["scheduled_from"].as_str() else { return Ok(()) };
+    if body["valid_from"].as_str().is_some_and(|first| first > day) {
+        let text = scope.lang.t(
+            format!("已排定自 {day} 起的变更。要取代它，生效日期不能晚于该日；要在其后再作变更，请点击上方链接，在其基础上修改。"),
+            format!("A change is scheduled from {day}. To replace it, enter that day or an earlier one. To change the terms after it, follow the link above."),
+        );
+        return Err(invalid("valid_from", &text));
+    }
+    if body[REPLACES] == true {
+        return Ok(());
+    }
     let text = scope.lang.t(
         format!("本次修改将取代自 {day} 起的变更。确要取代，请选“是”；如需保留，请点击上方链接，在其基础上修改。"),
         format!("This would replace the change from {day}. Select yes, or follow the link above to edit those terms."),

@@ -53,9 +53,9 @@ impl Sale {
     fn priced(state: &State, order: OrderId, amount: i128, before: i128) -> Self {
         let free = Self { amount, left: amount, ..Self::default() };
         let Some(item) = state.order(order).and_then(|order| state.product_details_of(order)) else { return free };
-        let begun = state.fee_plans(item.sp).iter().filter(|plan| plan.valid_from <= state.now().business_day());
+        let begun = state.fee_plans(item.sp).iter().rfind(|plan| plan.valid_from <= state.now().business_day());
         let standard = state.standard_fee_plan(item.sp);
-        let Some(plan) = begun.max_by_key(|plan| plan.valid_from).or(standard.as_ref()) else { return free };
+        let Some(plan) = begun.or(standard.as_ref()) else { return free };
         let fitting = plan.rules.iter().filter(|rule| {
             rule.product.is_none_or(|product| product == item.product)
                 && rule.application.is_none_or(|application| application == item.application)

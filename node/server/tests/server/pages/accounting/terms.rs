@@ -156,18 +156,36 @@ async fn scheduled_fees_are_listed_edited_and_replaced_only_on_request() {
     maker.assert_contains("/finance/agreements", &[&format!("From {tomorrow}: 2%")]).await;
     approve(&site, &maker.edit(&link, &[("general.ppm", "9"), ("valid_from", "2087-06-01")]).await).await;
 
-    let later = [("general.min_fen", "0.01"), ("valid_from", "2087-07-01")];
+    let later = [("general.min_fen", "0.01"), ("valid_from", "2087-07-01"), ("replaces_scheduled", "true")];
     let refused = maker.edit(&link, &later).await;
-    assert!(refused.text.contains("would replace the change from 2087-06-01"), "{}", refused.text);
+    assert!(refused.text.contains("enter that day or an earlier one"), "{}", refused.text);
     assert!(refused.text.contains("terms_of=2087-06-01"), "{}", refused.text);
     let scheduled = format!("{link}&terms_of=2087-06-01");
     assert_eq!(approve(&site, &maker.edit(&scheduled, &later[..1]).await).await, ["每笔最低 | 不设最低 | ¥0.01"]);
     assert_eq!(last_plan(&site, sp).valid_from.to_string(), "2087-06-01");
 
-    let withdrawal = [("replaces_scheduled", "true"), ("valid_from", "2087-06-01")];
-    assert!(maker.edit(&link, &withdrawal[..1]).await.text.contains("The earliest day is 2087-06-01"));
-    assert_eq!(approve(&site, &maker.edit(&link, &withdrawal).await).await[0], "费率 | 9% | 2%");
+    assert!(maker.edit(&link, &later[..1]).await.text.contains("would replace the change from 2087-06-01"));
+    let withdrawal = maker.edit(&link, &later[2..]).await;
+    maker.assert_contains(&withdrawal.location, &["The change scheduled from 2087-06-01"]).await;
+    assert_eq!(approve(&site, &withdrawal).await[0], "费率 | 9% | 2%");
     assert!(!maker.assert_contains(&link, &[]).await.contains("2087-06-01"));
+
+    approve(&site, &maker.edit(&link, &[("general.ppm", "1")]).await).await;
+    let rate_on = |day: &str| {
+        site.node.context.replica.read(|state| state.fee_plan_on(sp, day.parse().unwrap()).unwrap().rules[0].ppm)
+    };
+    assert_eq!(rate_on("2087-06-01"), 10_000, "the withdrawn change must not undo a later edit");
+}
+
+#[tokio::test(start_paused = true)]
+async fn fee_request_is_outdated_by_a_plan_that_was_scheduled_meanwhile() {
+    let (site, sp) = site().await;
+    let mut maker = site.staff_user("cai").await;
+    maker.edit(&format!("/tasks/set_fee_plan?id={sp}"), &[("general.ppm", "2")]).await;
+    let scheduled = site.node.context.replica.read(|state| state.fee_plan_draft(sp, "2087-06-01".parse().unwrap()));
+    site.node.propose(Command::SetFeePlan(scheduled.clone().into())).await;
+    site.staff_user("jin").await.approve(&site.pending_requests()[0]).await;
+    assert_eq!(last_plan(&site, sp), scheduled);
 }
 
 #[tokio::test(start_paused = true)]
