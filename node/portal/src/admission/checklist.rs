@@ -75,8 +75,8 @@ impl Step {
             Self::Agreement => lang
                 .t("由财务设置结算周期等条款，另一人复核。", "Finance sets the terms of settlement, with a checker."),
             Self::Fees => lang.t(
-                "由财务设置，另一人复核。未设置则不收手续费。",
-                "Finance sets them, with a checker. Until then, sales have no fee.",
+                "由财务设置，另一人复核。未设置前按本省标准费率收费；没有标准费率的，不收手续费。",
+                "Finance sets them, with a checker. Until then, the province's standard fees apply, if it has any.",
             ),
             Self::User => lang.t(
                 "由安全管理员新增账号，并把邀请链接发给商户。",

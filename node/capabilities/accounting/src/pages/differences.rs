@@ -175,10 +175,17 @@ pub fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
     };
     let claim = row.claim_due.filter(|_| !row.status.is_final());
     let claim = claim.map(|due| console.t(format!("追讨中，期限 {due}"), format!("claimed, due {due}")));
+    let mut sides = [side(row.ours.as_deref()), side(row.theirs.as_deref())];
+    // The two sides of a chargeback are different transactions, usually of the same amount.
+    if row.class == Class::Chargeback && row.ours.is_some() {
+        let [ours, theirs] = sides;
+        sides = [ours.caption(console.t("原交易", "original debit")), theirs.caption(row.class.label(console.lang))];
+    }
+    let [ours, theirs] = sides;
     [
         Cell::text(row.class.label(console.lang)),
-        side(row.ours.as_deref()),
-        side(row.theirs.as_deref()),
+        ours,
+        theirs,
         if row.fen == Money::ZERO { Cell::count("—") } else { Cell::yuan(row.fen) },
         row.status.badge(console.lang).caption(claim.unwrap_or_default()),
     ]
