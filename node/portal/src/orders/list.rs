@@ -1,6 +1,8 @@
 //! The list of orders. Its query has the parameters of `GET /v1/orders`.
 
-use mpss_client::support::order_list::{ListedOrder, OrderList, PAYMENT_DECLINED, export_orders, list_orders};
+use mpss_client::support::order_list::{
+    ANY_REVERSAL, ListedOrder, OrderList, PAYMENT_DECLINED, export_orders, list_orders,
+};
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::staff::Permission;
 use mpss_domain::{BusinessDay, SpId, State};
@@ -20,8 +22,6 @@ use super::{SP_ORDERS, who_opens_orders};
 const COMMON_CAUSES: &str = "insufficient_funds wrong_password password_locked per_payment_limit_exceeded \
     daily_limit_exceeded account_not_found account_frozen declined_by_provider rail_unavailable confirmation_refused \
     confirmation_expired out_of_stock product_not_published sp_suspended sp_limit_exceeded sp_busy";
-/// The filters that the first form shows.
-const MAIN_FILTERS: [&str; 5] = ["q", "from", "to", "sp", "cause"];
 /// Number of earlier pages that the URL remembers.
 const TRAIL_MAX: usize = 20;
 
@@ -105,15 +105,20 @@ impl View<'_> {
     fn add_tabs(&self, page: &mut PageBuilder<'_>) {
         let lang = self.console.lang;
         let current = self.get("status");
-        let is_offered = |name: &str| name == current || !matches!(name, "returned" | "prize");
+        let is_offered = |name: &str| name == current || !matches!(name, "reversed" | "returned" | "prize");
         let statuses = OrderListStatus::options(lang).into_iter().filter(|(name, _)| is_offered(name));
+        let lists_reversals = current.is_empty() && self.get("cause") == ANY_REVERSAL;
         let tab = |(name, label): (&str, &'static str)| {
             // Only failures and reversals have a cause.
-            let cause = if matches!(name, "failed" | "reversed") { self.get("cause") } else { "" };
+            let cause = if matches!(name, "failed" | "reversed") && !lists_reversals { self.get("cause") } else { "" };
             let link = self.link(self.path, &[("status", name), ("cause", cause)]);
-            Tab { label, count: None, link, is_current: name == current }
+            Tab { label, count: None, link, is_current: name == current && !lists_reversals }
         };
-        page.tabs([("", lang.t("全部", "All"))].into_iter().chain(statuses).map(tab).collect());
+        let mut tabs: Vec<_> = [("", lang.t("全部", "All"))].into_iter().chain(statuses).map(tab).collect();
+        // The statistics count an order that is reversed before its delivery as a failure, but staff look for it here.
+        let link = self.link(self.path, &[("status", ""), ("cause", ANY_REVERSAL)]);
+        tabs.push(Tab { label: lang.t("冲正", "Reversed"), count: None, link, is_current: lists_reversals });
+        page.tabs(tabs);
     }
 
     fn select(&self, name: &'static str, label: &'static str, options: Vec<(String, String)>) -> Field {
@@ -121,18 +126,13 @@ impl View<'_> {
         Field::select(name, label, [all].into_iter().chain(options)).value(self.get(name))
     }
 
-    /// Returns a form that keeps the filters for which `is_kept` returns `true`.
-    fn form(&self, is_kept: impl Fn(&str) -> bool) -> Form {
-        let kept = self.filters.iter().filter(|(name, _)| is_kept(name) && (self.is_staff() || *name != "sp"));
-        kept.fold(Form::get(self.path), |form, (name, value)| form.hidden(name, [value]))
-    }
-
     fn cause_field(&self, list: Option<&OrderList>) -> Field {
         let shown = list.iter().flat_map(|list| &list.rows).filter_map(|row| row.cause.as_deref());
         let reasons = ReversalReason::ALL.map(ReversalReason::name);
         let mut options = Vec::<(String, String)>::new();
-        for cause in reasons.into_iter().chain(COMMON_CAUSES.split(' ')).chain(shown).chain([self.get("cause")]) {
-            let is_shown = self.is_staff() || cause == PAYMENT_DECLINED || cause.is_empty();
+        let common = [ANY_REVERSAL].into_iter().chain(reasons).chain(COMMON_CAUSES.split(' '));
+        for cause in common.chain(shown).chain([self.get("cause")]) {
+            let is_shown = self.is_staff() || [PAYMENT_DECLINED, ANY_REVERSAL, ""].contains(&cause);
             let cause = if is_shown { cause } else { causes::for_merchant(cause) };
             if !cause.is_empty() && options.iter().all(|(known, _)| known != cause) {
                 options.push((cause.to_owned(), causes::label(self.console.lang, cause).to_owned()));
@@ -152,8 +152,8 @@ impl View<'_> {
             Some(list) => [list.from.to_string(), list.to.to_string()],
             None => ["from", "to"].map(|name| self.get(name).to_owned()),
         };
-        let mut form = self
-            .form(|name| !MAIN_FILTERS.contains(&name))
+        let mut form = Form::get(self.path)
+            .hidden("status", Some(self.get("status")).filter(|status| !status.is_empty()))
             .field(Field::input("q", search, "type=search maxlength=64").value(self.get("q")))
             .field(Field::day("from", t("开始日期", "From")).value(from).view_option())
             .field(Field::day("to", t("结束日期", "To")).value(to).view_option());
@@ -167,7 +167,7 @@ impl View<'_> {
         if matches!(self.get("status"), "" | "failed" | "reversed" | "returned") {
             form = form.field(self.cause_field(list));
         }
-        page.form(form.button(t("查询", "Search")));
+        page.form(self.with_more_filters(form).button(t("查询", "Search")));
 
         let today = self.console.today();
         let period = |(label, first, last): (&str, u32, u32)| {
@@ -183,11 +183,10 @@ impl View<'_> {
             (t("近一年", "Last year"), 364, 0),
         ];
         page.links(periods.into_iter().map(period).collect());
-        page.form(self.more_filters());
     }
 
-    /// Returns the collapsed form with the less common filters.
-    fn more_filters(&self) -> Form {
+    /// Adds the less common filters, collapsed.
+    fn with_more_filters(&self, form: Form) -> Form {
         let Console { request, state, lang, .. } = self.console;
         let t = |zh, en| lang.t(zh, en);
         let chosen = self.get("product");
@@ -202,8 +201,8 @@ impl View<'_> {
         }
         let channels = Channel::options(*lang).into_iter().map(|(name, label)| (name.to_owned(), label.to_owned()));
         let input = |name, label, attributes| Field::input(name, label, attributes).value(self.get(name));
-        let mut form = self
-            .form(|name| MAIN_FILTERS.contains(&name) || name == "status")
+        let mut form = form
+            .more(t("按商品、渠道、金额或时刻筛选", "Filter by product, channel, amount or time"))
             .field(self.select("product", t("商品", "Product"), products))
             .field(self.select("channel", t("渠道", "Channel"), channels.collect()))
             .field(input("min_amount", t("最低金额（元）", "Lowest amount (yuan)"), "inputmode=decimal"))
@@ -228,7 +227,7 @@ impl View<'_> {
             };
             form = form.field(self.select(name, title, vec![(value.to_owned(), text)]));
         }
-        form.collapsed(t("按商品、渠道、金额或时刻筛选", "Filter by product, channel, amount or time"), "")
+        form
     }
 
     fn row(&self, row: &ListedOrder, is_selectable: bool) -> Vec<Cell> {

@@ -40,12 +40,17 @@ pub(crate) fn figure_link(
     link(request, &[&[("status", status.name()), ("from", from.as_str()), ("to", to.as_str())], filters].concat())
 }
 
-/// Names the roles that can open an order, for a user who can only list them.
+/// Names the roles that can open an order and refund it, for a user who can only list orders.
 pub(crate) fn who_opens_orders(lang: Lang) -> String {
-    let staff: Vec<_> = Permission::OrderRead.rule().makers.iter().copied().filter(|role| *role != Role::Sp).collect();
-    let roles = any_role(lang, &staff);
+    let [readers, refunders] = [Permission::OrderRead, Permission::OrderRefund].map(|permission| {
+        let staff: Vec<_> = permission.rule().makers.iter().copied().filter(|role| *role != Role::Sp).collect();
+        any_role(lang, &staff)
+    });
     lang.t(
-        format!("订单详情含买家信息，须由{roles}查看。"),
-        format!("An order's page has the buyer's data, so only these roles can open it: {roles}."),
+        format!("退款或冲正请联系{refunders}。订单详情含买家信息，只有以下角色可以查看：{readers}。"),
+        format!(
+            "For a refund or a reversal, ask: {refunders}. An order's page has the buyer's data, so only these roles \
+             can open it: {readers}."
+        ),
     )
 }

@@ -204,6 +204,11 @@ async fn figures_lead_to_their_orders_and_each_role_sees_only_its_part() {
     }
     finance.assert_contains("/operator/orders?status=in_progress", &["Rows: 1.", &others]).await;
     finance.assert_contains("/operator/orders?min_amount=1.01", &["No matching orders"]).await;
+    let list = finance.get("/operator/orders").await.text;
+    let form = list.split("<form").find(|form| form.contains("name=\"cause\"")).unwrap();
+    assert!(form.split("</form>").next().unwrap().contains("name=\"min_amount\""), "one form has all filters: {list}");
+    let (reversals, _) = link_with(&list, &["cause=any_reversal"]);
+    finance.assert_contains(&reversals, &["Rows: 2<", &refused[0].to_string()]).await;
     finance.assert_contains("/operator/orders?sp=first&q=tea", &["Rows: 4<"]).await;
 
     let mut merchant = site.staff_user("zhu").await;

@@ -10,6 +10,8 @@ use crate::Request;
 
 /// The cause that a merchant sees for every refusal that describes the buyer.
 pub const PAYMENT_DECLINED: &str = "payment_declined";
+/// The filter that selects the reversals of all causes, before and after delivery.
+pub const ANY_REVERSAL: &str = "any_reversal";
 
 /// One page of a list of orders.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

@@ -26,6 +26,8 @@ pub struct Form {
     table: Option<Table>,
     hidden: Vec<(String, String)>,
     fields: Vec<Field>,
+    /// The label that expands the less common fields, and the position of the first.
+    more: Option<(&'static str, usize)>,
     buttons: Vec<Button>,
     /// For a form that needs confirmation: the label that expands it, and the consequence.
     confirmation: Option<(&'static str, String)>,
@@ -125,6 +127,20 @@ impl Form {
     pub fn field(mut self, field: Field) -> Self {
         self.fields.push(field);
         self
+    }
+
+    /// Collapses the fields that are added after this call behind `opener`. They are submitted with the others.
+    pub fn more(self, opener: &'static str) -> Self {
+        Self { more: Some((opener, self.fields.len())), ..self }
+    }
+
+    /// Returns the fields that are always shown, and the collapsed ones.
+    fn split_fields(&self) -> (&[Field], &[Field]) {
+        self.fields.split_at(self.more.map_or(self.fields.len(), |(_, first)| first))
+    }
+
+    fn has_collapsed_error(&self) -> bool {
+        self.split_fields().1.iter().any(|field| field.error.is_some())
     }
 
     /// Adds a submit button, which is highlighted in a POST form.

@@ -1,6 +1,6 @@
 //! The causes in a list of orders, and which of them a merchant may learn.
 
-use mpss_client::support::order_list::PAYMENT_DECLINED;
+use mpss_client::support::order_list::{ANY_REVERSAL, PAYMENT_DECLINED};
 use mpss_domain::Refusal;
 use mpss_domain::orders::ReversalReason;
 use mpss_domain::statistics::PurchaseResult;
@@ -19,7 +19,12 @@ const OPEN_TO_MERCHANTS: &str = "amount_out_of_range price_changed reference_use
 /// Returns every way in which a purchase can fail.
 pub(super) fn all() -> impl Iterator<Item = PurchaseResult> {
     let refusals = Refusal::TABLE.iter().map(|(number, _)| PurchaseResult::Refused(*number));
-    ReversalReason::ALL.into_iter().map(PurchaseResult::Undelivered).chain(refusals)
+    reversals().chain(refusals)
+}
+
+/// Returns every reason for a reversal.
+pub(super) fn reversals() -> impl Iterator<Item = PurchaseResult> {
+    ReversalReason::ALL.into_iter().map(PurchaseResult::Undelivered)
 }
 
 /// Returns the cause that a merchant sees for the purchase result `name`.
@@ -33,6 +38,7 @@ pub fn for_merchant(name: &str) -> &str {
 pub fn label(lang: Lang, cause: &str) -> &str {
     match cause {
         PAYMENT_DECLINED => lang.t("买家付款未成功", "The buyer could not pay"),
+        ANY_REVERSAL => lang.t("冲正（任何原因）", "Reversed for any reason"),
         "requested" => lang.t("客服或用户申请冲正", "Reversed on request"),
         _ => result_name(lang, cause),
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_client::support::order_list::PAYMENT_DECLINED;
+use mpss_client::support::order_list::{ANY_REVERSAL, PAYMENT_DECLINED};
 use mpss_core::statistics::orders::{LAST_MINUTE, OrderFilter};
 use mpss_domain::base::order_reference::OrderReference;
 use mpss_domain::staff::{Permission, Principal};
@@ -50,7 +50,8 @@ impl IntoParams for Filters {
         }
         let [mut time, mut cause, mut search] = [(); 3].map(|()| Object::with_type(Type::String));
         time.pattern = Some("^([01][0-9]|2[0-3]):[0-5][0-9]$".to_owned());
-        let names: BTreeSet<_> = causes::all().map(|cause| cause.name()).chain([PAYMENT_DECLINED]).collect();
+        let names: BTreeSet<_> =
+            causes::all().map(|cause| cause.name()).chain([PAYMENT_DECLINED, ANY_REVERSAL]).collect();
         cause.enum_values = Some(names.into_iter().map(Into::into).collect());
         search.max_length = Some(SEARCH_CHARS_MAX);
         let all = [
@@ -59,7 +60,7 @@ impl IntoParams for Filters {
             ("from_time", time.clone(), "The first minute of the first day, in China"),
             ("to_time", time, "The last minute of the last day, in China"),
             ("status", of::<values::OrderListStatus>(), "The event; by default each purchase is listed once"),
-            ("cause", cause, "The reason for a failure or a reversal"),
+            ("cause", cause, "The reason for a failure or a reversal; `any_reversal` selects all reversals"),
             ("sp", of::<values::SpId>(), "Only this merchant"),
             ("product", of::<values::ProductId>(), "Only this product"),
             ("channel", of::<values::Channel>(), "Only this channel"),
@@ -143,7 +144,9 @@ pub(super) fn read(given: &Query, user: &Principal, state: &State) -> Result<Sea
         return Err(Refusal::NotPermitted.into());
     }
     filter.sellers = user.sp.or(sp).map(|sp| [sp].into());
-    if let Some(name) = given.get("cause") {
+    if given.get("cause") == Some(ANY_REVERSAL) {
+        filter.causes = Some(causes::reversals().collect());
+    } else if let Some(name) = given.get("cause") {
         if name != PAYMENT_DECLINED && !causes::all().any(|cause| cause.name() == name) {
             return Err(Problem::field(ErrorCode::InvalidChoice, "cause", "must be a cause as shown in the list"));
         }
