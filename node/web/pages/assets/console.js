@@ -78,7 +78,11 @@ async function upload(form, submitter) {
   const url = new URL(submitter?.getAttribute("formaction") ?? form.getAttribute("action"), location.href);
   const body = new FormData(form, submitter);
   const response = await fetch(url, { method: "POST", body });
-  if (response.redirected) return location.assign(response.url);
+  if (response.redirected) {
+    location.assign(response.url);
+    // The form stays busy until the next page replaces it.
+    return new Promise((resolve) => addEventListener("pagehide", resolve, { once: true }));
+  }
   if (response.headers.has("content-disposition")) return download(response);
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
   // A page that only reports an overload or an oversized file must not take the place of the input.
