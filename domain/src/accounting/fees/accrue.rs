@@ -36,6 +36,13 @@ impl State {
         active_plan(self.fee_plans(sp), day).map(|(_, plan)| plan)
     }
 
+    /// Returns the first day of each plan of an SP that begins after `day` and is not cancelled.
+    #[must_use]
+    pub fn scheduled_fee_days(&self, sp: SpId, day: BusinessDay) -> BTreeSet<BusinessDay> {
+        let is_kept = |first: &BusinessDay| self.fee_plan_on(sp, *first).is_some_and(|plan| plan.valid_from == *first);
+        self.fee_plans(sp).iter().map(|plan| plan.valid_from).filter(|first| *first > day).filter(is_kept).collect()
+    }
+
     /// Returns the standard fees as a plan of `sp` for today, or `None` if they are disabled. They apply to an SP
     /// without an active plan.
     #[must_use]
@@ -194,19 +201,21 @@ fn write_entry(state: &State, order: &Order, sp: SpId, kind: ClearingKind, id: A
 
 impl StaffCommand for FeePlan {
     fn case(&self, state: &State) -> Case {
-        let plans = state.fee_plans(self.sp);
         let terms_on =
             |day| FeePlan { valid_from: self.valid_from, ..state.fee_plan_draft(self.sp, day) }.to_terms_json();
-        let after = self.to_terms_json();
+        let mut after = self.to_terms_json();
         // The checker sees what changes on the first day, and the other terms that change on any later one.
-        let mut current = terms_on(self.valid_from);
-        let later: BTreeSet<_> =
-            plans.iter().map(|plan| plan.valid_from).filter(|day| *day > self.valid_from).collect();
-        for day in later {
-            add_differences(&mut current, &terms_on(day), &after);
+        let mut before = terms_on(self.valid_from);
+        let cancelled = state.scheduled_fee_days(self.sp, self.valid_from);
+        for day in &cancelled {
+            add_differences(&mut before, &terms_on(*day), &after);
         }
-        current["valid_from"] =
-            state.fee_plan_on(self.sp, self.valid_from).map(|own| own.valid_from.to_string()).into();
-        Case::new(Permission::AgreementSet, self.sp).before(current).undoes(plans.len()).after(after)
+        // Terms from several plans have no common first day.
+        let current = state.fee_plan_on(self.sp, self.valid_from).filter(|_| cancelled.is_empty());
+        before["valid_from"] = current.map(|own| own.valid_from.to_string()).into();
+        if !cancelled.is_empty() {
+            after["cancelled_days"] = cancelled.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ").into();
+        }
+        Case::new(Permission::AgreementSet, self.sp).before(before).undoes(state.fee_plans(self.sp).len()).after(after)
     }
 }

@@ -49,6 +49,7 @@ fn parts(mut name: &str) -> Vec<&str> {
 const FIELDS: &[(&str, &str, &str)] = &[
     ("version", "版本", "Version"),
     ("valid_from", "生效日期", "Valid from"),
+    ("cancelled_days", "取消以下日期起的费率", "Cancels the fees scheduled from"),
     ("authority", "对账基准", "System of record"),
     ("layout", "文件格式", "File format"),
     ("their_cut", "对方日切时间", "Counterparty cut-off time"),

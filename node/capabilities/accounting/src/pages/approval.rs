@@ -40,31 +40,32 @@ pub fn describe(console: &Console<'_>, approval: &ApprovalResponse) -> Option<De
     };
     let titled = |zh: &'static str, en: &'static str| about(Cell::text(console.t(zh, en)));
     // The first day of the current terms is no term that changes.
-    let dated = |party: &Counterparty, day: BusinessDay, cancelled: Option<BusinessDay>| {
+    let dated = |party: &Counterparty, day: BusinessDay, next_change: &dyn Fn(BusinessDay) -> Option<BusinessDay>| {
         let remark =
             if day < console.today() { console.t("追溯适用于以往日期", "Also for past days") } else { "" };
         let mut facts = vec![(console.t("生效日期", "Valid from"), Cell::day(day).caption(remark))];
-        facts.extend(cancelled.map(|from| {
-            let text = console.t(format!("已排定自 {from} 起的变更"), format!("The change scheduled from {from}"));
-            (console.t("同时取消", "Also cancels"), Cell::text(text))
-        }));
-        Description { facts, covered: &["valid_from"], ..named(party) }
+        let cancelled = std::iter::successors(next_change(day.max(console.today())), |from| next_change(*from));
+        let days = cancelled.map(|from| from.to_string()).collect::<Vec<_>>().join(console.t("、", ", "));
+        if !days.is_empty() {
+            let text = console.t(format!("已排定自 {days} 起的变更"), format!("The changes scheduled from {days}"));
+            facts.push((console.t("同时取消", "Also cancels"), Cell::text(text)));
+        }
+        Description { facts, covered: &["valid_from", "cancelled_days"], ..named(party) }
     };
     Some(match command {
         Command::SetAgreement(agreement) => {
             let party = &agreement.counterparty;
-            let first = agreement.valid_from.max(console.today());
-            let cancelled = agreements::next_agreement_change(state, party, first);
-            let mut description = dated(party, agreement.valid_from, cancelled);
+            let next_change = |day| agreements::next_agreement_change(state, party, day);
+            let mut description = dated(party, agreement.valid_from, &next_change);
             if !party.is_custody() {
-                let payment = agreements::next_payment(console, &agreement.settle, first);
+                let payment =
+                    agreements::next_payment(console, &agreement.settle, agreement.valid_from.max(console.today()));
                 description.facts.push((console.t("生效后的结算安排", "Settlement from then"), payment));
             }
             description
         }
         Command::SetFeePlan(plan) => {
-            let cancelled = agreements::next_fee_change(state, plan.sp, plan.valid_from);
-            dated(&Counterparty::Sp(plan.sp), plan.valid_from, cancelled)
+            dated(&Counterparty::Sp(plan.sp), plan.valid_from, &|day| agreements::next_fee_change(state, plan.sp, day))
         }
         Command::SetPayoutAccount(account) => named(&account.counterparty),
         Command::SetAccountingPolicy(_) => titled("账务策略", "Accounting policy"),

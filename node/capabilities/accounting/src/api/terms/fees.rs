@@ -150,7 +150,7 @@ async fn show(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult {
     let sp = call.id()?;
     let read = |state: &ProvinceState| {
         let (plans, today) = (state.fee_plans(sp), state.open_day());
-        let next = plans.iter().map(|plan| plan.valid_from).filter(|day| *day > today).min();
+        let next = state.scheduled_fee_days(sp, today).pop_first();
         let on = |day| state.fee_plan_on(sp, day).map(FeePlan::to_json);
         let standard = || state.fee_plan_draft(sp, today.next()).to_json();
         let mut body = plans.last().map_or_else(standard, FeePlan::to_json);

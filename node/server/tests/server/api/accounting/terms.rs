@@ -109,6 +109,21 @@ async fn new_rate_keeps_the_revenue_shares_and_the_refund_rule() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn next_fee_plan_is_never_a_cancelled_one() {
+    let api = TestApi::open_for_finance().await;
+    let sp = api.send("/v1/sps", json!({"name": "one", "webhook_url": "https://sp.example"})).await.text("sp_id");
+    let path = format!("/v1/sps/{sp}/fee-plan");
+    let today = api.node.context.replica.read(mpss_domain::State::open_day);
+    for days in [3, 1, 4] {
+        let day = mpss_domain::BusinessDay(today.0 + days).to_string();
+        api.agree(&path, json!({"rules": [{"ppm": days}], "valid_from": day})).await;
+    }
+    api.next_day().await;
+    let shown = api.get(&path).await.json();
+    assert_eq!([&shown["active"]["rules"][0]["ppm"], &shown["next"]["rules"][0]["ppm"]], [1, 4], "{shown}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn channel_fee_plan_is_shown_with_its_defaults() {
     let api = TestApi::open_for_finance().await;
     api.agree(BANK, json!({"channel_fees": {"ppm": "0.6 %", "kinds": {"credit": {"fixed_fen": 100}}}})).await;

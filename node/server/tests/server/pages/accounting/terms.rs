@@ -165,10 +165,14 @@ async fn scheduled_fees_are_listed_edited_and_replaced_only_on_request() {
     assert_eq!(last_plan(&site, sp).valid_from.to_string(), "2087-06-01");
 
     assert!(maker.edit(&link, &later[..1]).await.text.contains("would replace the change from 2087-06-01"));
+    approve(&site, &maker.edit(&scheduled, &[("general.ppm", "8"), ("valid_from", "2087-08-01")]).await).await;
     let withdrawal = maker.edit(&link, &later[2..]).await;
-    maker.assert_contains(&withdrawal.location, &["The change scheduled from 2087-06-01"]).await;
+    maker.assert_contains(&withdrawal.location, &["The changes scheduled from 2087-06-01, 2087-08-01"]).await;
     assert_eq!(approve(&site, &withdrawal).await[0], "费率 | 9% | 2%");
     assert!(!maker.assert_contains(&link, &[]).await.contains("2087-06-01"));
+
+    let log = ["Cancels the fees scheduled from", "2087-06-01, 2087-08-01"];
+    site.staff_user("shen").await.assert_contains("/audit?changes=true", &log).await;
 
     approve(&site, &maker.edit(&link, &[("general.ppm", "1")]).await).await;
     let rate_on = |day: &str| {
