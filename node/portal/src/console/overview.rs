@@ -13,7 +13,7 @@ use mpss_pages::labelled::Labelled;
 use mpss_pages::request::{PageRequest, PageResult};
 use mpss_pages::routes::{ALARMS, APPLICATIONS, CLUSTER, HOME, MERCHANT_REVIEWS, PENDING_APPROVALS, REVIEW};
 
-use super::cluster::node_name;
+use super::cluster::{node_name, node_path};
 use super::health::Group;
 use super::{nation, sales};
 
@@ -42,7 +42,7 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
             let replicas = group.replicas.iter().map(|replica| {
                 let place = topology.iter().flat_map(|all| &all.nodes).find(|known| known.node == replica.node);
                 let name = Cell::text(node_name(lang, replica.node)).caption(replica.role.label(lang));
-                (name, replica.status(lang, place))
+                (name.link(node_path(replica.node)), replica.status(lang, place))
             });
             page.panel(lang.t("集群", "Cluster"), Some(CLUSTER.to_owned()), |page| page.list(replicas.collect()));
         }

@@ -35,8 +35,8 @@ pub(super) fn mark(terms: &mut Value, is_scheduled: bool, next: Option<BusinessD
 pub(super) fn inputs(zh: &str, en: &str) -> [Input; 4] {
     let valid_from = || input::day("valid_from", "生效日期", "Valid from").fresh().optional();
     let replaces = input::yes_no(REPLACES, "取代已排定的变更", "Replace the scheduled change").local().hint(
-        "选“是”，则以本表的全部内容取代。只想撤销的，不改其他各项即可；要推迟，撤销后重新排定。",
-        "If so, all terms of this form replace it. To withdraw it, change nothing else. To postpone it, withdraw it and schedule it again.",
+        "选“是”，则以本表的全部内容取代该变更及其后排定的所有变更。只想撤销的，不改其他各项即可；要推迟，撤销后重新排定。",
+        "If so, all terms of this form replace it and any later ones. To withdraw it, change nothing else. To postpone it, withdraw it and schedule it again.",
     );
     [
         input::hidden(SHOWN_DAY).optional().local(),
