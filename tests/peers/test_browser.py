@@ -461,7 +461,7 @@ def test_maker_writes_off_a_difference_and_checker_approves(site):
         maker.fill("form.form", note="小额核销")
         maker.screenshot("finance-difference")
         maker.press("form.form button")
-        maker.wait_for_text("须由他人复核")
+        maker.wait_for_text("等待财务复核")
         checker.open(f"{site.staff}/operator/approvals")
         checker.wait_for_text("¥5.66")
         checker.press("button[value=approve]")

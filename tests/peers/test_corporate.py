@@ -199,7 +199,7 @@ def staff_console(site, browser):
 def test_finance_follows_the_bill_file_until_it_is_done(request, site, browser, staff_console, bills):
     until("the first credits", TIMEOUT, lambda: site.read(bills)["credited"])
     browser.open(staff_console)
-    browser.follow("话费账单")
+    browser.open(f"{staff_console}/corporate/bill-files")
     browser.follow("账单文件 1")
     expect("the end of the progress bar", browser.attribute("progress", "max"), str(2 * MEMBERS))
     browser.screenshot("bill-file-in-progress")

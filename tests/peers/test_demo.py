@@ -84,7 +84,8 @@ class Visit:
         """Buys each product that the role is offered, and returns their titles."""
         password, bill = self.read("#password"), self.read("#bill")
         self.enter(role)
-        products = {link.text: link.get_attribute("href") for link in self.browser.find("a[href^='/products/']")}
+        self.reload_until("the whole list", lambda: not self.browser.find("#incomplete"))
+        products = {link.text.splitlines()[0]: link.get_attribute("href") for link in self.browser.find("a[href^='/products/']")}
         for url in products.values():
             self.browser.open(url)
             if self.browser.find("[name=bill]"):
@@ -162,6 +163,7 @@ def crawls(visit):
     return {link.get_attribute("data-role"): crawl(link.get_attribute("href")) for link in visit.browser.find("[data-role]")}
 
 
+@pytest.mark.full
 def test_pages_of_every_role_have_no_broken_link_json_or_english(crawls):
     expect("the faults", {fault: url for _, faults in crawls.values() for fault, url in faults.items()}, {})
     expect("the roles whose crawl has ended early", [role for role, (pages, _) in crawls.items() if len(pages) < 10], [])

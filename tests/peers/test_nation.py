@@ -315,11 +315,15 @@ def test_order_with_a_wrong_password_succeeds_once_corrected_under_the_same_key(
 def test_home_wallet_lists_and_sells_another_provinces_product_only_during_a_visit(site, buyer):
     products = [site.product(AWAY), site.product(AWAY, "local"), site.product(PLATFORM)]
     pages = buyer.wallet()
-    listed = lambda page: [product.id in page.body for product in products]
-    expect("the roaming, local and national product during the visit", listed(pages.go("/")), [True, False, True])
+    listed = lambda text: [product.id in text for product in products]
+    # A page does not wait for a slow province.
+    home = until("the whole list", TIMEOUT, lambda: 'id="incomplete"' not in (body := pages.go("/").body) and body)
+    expect("the roaming, local and national product during the visit", listed(home), [True, False, True])
     portal(site, buyer, AWAY)
     buyer.travel(HOME)
-    expect("after the visit", listed(pages.go("/")), [False, False, True])
+    # The wallet remembers the location for a minute.
+    catalogue = buyer.public.request_ok(f"GET /v1/catalogue?msisdn={buyer.msisdn}", buyer.session)
+    expect("after the visit", listed(json.dumps(catalogue)), [False, False, True])
     expect("a further purchase, and the balance", (code_of(buyer.order(products[0]))[1], buyer.balance()), ("not_visible", REST))
 
 

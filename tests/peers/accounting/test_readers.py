@@ -120,6 +120,7 @@ def generate_csv_files(demo):
         "/v1/regulator-reports/{month}/file": [],
         "/v1/reports/{name}": [f"/v1/reports/{name}?from={D}&to={D1}" + ("&account=suspense" if name == "journal" else "") for name in reports],
         "/v1/statistics": [f"/v1/statistics?rows=sp,product&from={D}&to={D1}&format=csv"],
+        "/v1/order-export": [f"/v1/order-export?from={D}&to={D1}"],
         "/v1/vouchers": [f"/v1/vouchers?from={D}&to={D1}"],
         # `generate_corporate_files` fetches these.
         "/v1/phone-bill-files/{number}/results": [],
