@@ -293,7 +293,9 @@ def check_pages(request, site, pages, width):
         for url in urls:
             browser.open(url)
             browser.screenshot(re.sub(r"[^a-z]+", "-", url.split("/", 3)[3]))
-            expect(f"errors and scripts on {url}", len(browser.find("[role=alert][data-code], script")), 0)
+            # The console's script keeps the files of a refused form.
+            scripts = int(browser is site.desk and bool(browser.find("[type=file]")))
+            expect(f"errors and scripts on {url}", len(browser.find("[role=alert][data-code], script")), scripts)
             expect(f"accessibility violations of {url}", browser.violations(), [])
 
 
