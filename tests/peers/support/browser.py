@@ -72,8 +72,9 @@ class Browser:
         if content_width > self.width:
             raise CheckFailed(f"{self.driver.current_url} is {content_width} px wide on a screen of {self.width} px")
         for entry in self.driver.get_log("browser"):
-            # A refusal page has a 4xx status, which the browser logs.
-            if "Failed to load resource: the server responded with a status of 4" not in entry["message"]:
+            # The browser logs the 4xx status of a refusal page, and the download of an icon that a navigation cancels.
+            expected = ("Failed to load resource: the server responded with a status of 4", "icon from the Manifest")
+            if not any(text in entry["message"] for text in expected):
                 raise CheckFailed(f"{self.driver.current_url}: {entry['message']}")
         for entry in self.driver.get_log("performance"):
             message = json.loads(entry["message"])["message"]
