@@ -54,7 +54,8 @@ pub(crate) fn needs(approval: &ApprovalResponse, permission: Permission) -> bool
 
 /// Adds a card with links to `approvals`, unless there are none.
 pub(crate) fn add_pending(page: &mut PageBuilder<'_>, approvals: &[ApprovalResponse]) {
-    let (request, lang) = (page.request, page.layout.lang);
+    let request = page.request;
+    let lang = page.layout.lang;
     let item = |approval: &ApprovalResponse| {
         let mut title = subject_names(request, approval);
         title.insert(0, request_title(request, approval).to_owned());

@@ -127,7 +127,8 @@ async fn block_from_a_case_is_shown_to_customer_service_without_the_case() {
     let site = open_site().await;
     let id = Box::pin(raise_case(&site)).await;
     let (case, entry) = (format!("/compliance/cases/{id}"), "/compliance/blocklist/1");
-    let (mut officer, mut checker) = (site.staff_user("gui").await, site.staff_user("yan").await);
+    let mut officer = site.staff_user("gui").await;
+    let mut checker = site.staff_user("yan").await;
     let block = [("mode", "debit"), ("days", "30"), ("reason", "under review")];
     officer.submit_offered(&case, &format!("{case}/block"), &block).await;
     checker.approve_only_request(&[&case, &local(1).masked(), ">Block paying<"]).await;
@@ -184,9 +185,12 @@ async fn second_blocklist_entry_about_a_number_needs_a_confirmation() {
 async fn pending_removal_from_the_blocklist_names_the_action_and_the_masked_number() {
     let site = open_site().await;
     site.node.open(local(1), Money::yuan(10)).await;
-    let (new, number, masked) = ("/tasks/add_blocklist_entry", local(1).to_string(), local(1).masked());
+    let new = "/tasks/add_blocklist_entry";
+    let number = local(1).to_string();
+    let masked = local(1).masked();
     let fields = [("kind", "number"), ("msisdn", &number), ("mode", "both"), ("days", "90"), ("reason", "review")];
-    let (mut officer, mut checker) = (site.staff_user("gui").await, site.staff_user("yan").await);
+    let mut officer = site.staff_user("gui").await;
+    let mut checker = site.staff_user("yan").await;
     officer.submit_offered(new, new, &fields).await;
     checker.approve_only_request(&[]).await;
     refill_rate_limits().await;
@@ -314,7 +318,8 @@ async fn policy_file_is_checked_scheduled_and_cancelled_with_its_differences() {
 #[tokio::test(start_paused = true)]
 async fn checker_of_a_long_agreement_sees_the_added_and_removed_paragraphs() {
     let site = open_site().await;
-    let (mut officer, mut checker) = (site.staff_user("gui").await, site.staff_user("yan").await);
+    let mut officer = site.staff_user("gui").await;
+    let mut checker = site.staff_user("yan").await;
     // Once it is encoded, this text exceeds the limit of a subscriber's form.
     let text = format!("{}\r\n", "条".repeat(500)).repeat(10);
     let new = "/tasks/publish_service_agreement";
