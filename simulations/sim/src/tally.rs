@@ -50,6 +50,11 @@ pub(crate) const SERVICE_PREFIX: &str = "service:";
 /// Counter of the faults of external systems during which no request was sent to that system.
 pub(crate) const IDLE_FAULTS: &str = "faults that met no request";
 
+/// Counter of the log entries that the reference model compared.
+pub(crate) const MODEL_COMPARED: &str = "model entries compared";
+/// Prefix of the counters of the log entries that the reference model did not compare. The command's name follows.
+pub(crate) const MODEL_SKIPPED_PREFIX: &str = "model did not compare ";
+
 /// Counters by name. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Tally {

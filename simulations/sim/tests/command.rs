@@ -74,7 +74,13 @@ fn run_writes_record_and_report() {
 fn sweep_without_required_coverage_exits_2() {
     let output = simulate(&["sweep", "calm", "--seeds", "1..1", "--seconds", "1", "--provinces", "44"]);
     assert_eq!(output.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&output.stdout).contains("inconclusive  not covered"));
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        report.contains("verdict       INCONCLUSIVE") && report.contains("required, and not covered: "),
+        "{report}"
+    );
+    assert!(report.ends_with("sweep calm --provinces=44 --seconds=1 --seeds=1..1 --require=all\n"), "{report}");
+    assert!(!report.contains(" 0 (in 0 seeds)"), "{report}");
 }
 
 #[test]

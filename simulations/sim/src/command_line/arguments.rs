@@ -193,6 +193,9 @@ pub(super) struct SweepArguments {
     /// Write the results to this file, as JUnit XML
     #[arg(long, value_name = "FILE")]
     pub(super) junit: Option<PathBuf>,
+    /// Run the remaining seeds after a failure, and list all that fail
+    #[arg(long)]
+    pub(super) keep_going: bool,
     /// Shrink a failing scenario and write it to this directory
     #[arg(long, value_name = "DIR")]
     pub(super) shrink_to: Option<PathBuf>,

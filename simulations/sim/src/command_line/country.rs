@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use clap::Args;
 use mpss_domain::ProvinceId;
 
-use super::exit_code::{self, PASSED, VIOLATED};
+use super::ending::Ending;
 use super::{child_process, text_output};
 use crate::oracle::work::{BACKGROUND, CALL_BYTES, CALLS, COMMANDS, LOG_BYTES, PURCHASES, RECORDS};
 use crate::record::{Record, RunResult};
@@ -50,8 +50,7 @@ pub(super) fn run(args: &CountryArguments) -> Result<u8, String> {
             ["country".to_owned(), format!("--provinces={}", codes.join(",")), format!("--seconds={}", args.seconds)];
         let record = child_process::run(None, args.seed, &arguments)?;
         if record.result != RunResult::Passed {
-            print!("{}", text_output::format_record(&record));
-            return Ok(exit_code::of(record.result));
+            return Ok(text_output::print_record(&record));
         }
         if let Some((name, _)) = COMPARED.iter().find(|(name, flows)| per_purchase(&record, name, flows) == 0) {
             return Err(format!("the run with {size} provinces counted no {name} per purchase"));
@@ -59,14 +58,18 @@ pub(super) fn run(args: &CountryArguments) -> Result<u8, String> {
         eprintln!("  {} purchases in {} s, no violation", purchases(&record, ALL), record.real_ms / 1_000);
         records.push(*record);
     }
-    println!("{}", table(&records));
+    print!("{}", table(&records));
     let grown = grown(&records);
-    if grown.is_empty() {
-        println!("passed: work per purchase grows by at most {TOLERANCE_PERCENT} %");
-        return Ok(PASSED);
-    }
-    println!("VIOLATED: work per purchase grows by more than {TOLERANCE_PERCENT} %: {}", grown.join(", "));
-    Ok(VIOLATED)
+    let sizes: Vec<String> = sizes.iter().map(ToString::to_string).collect();
+    let command =
+        format!("mpss-sim country --sizes={} --seconds={} --seed={}", sizes.join(","), args.seconds, args.seed);
+    let ending = if grown.is_empty() {
+        Ending::new(RunResult::Passed, format!("work per purchase grows by at most {TOLERANCE_PERCENT} %"), command)
+    } else {
+        let reason = format!("work per purchase grows by more than {TOLERANCE_PERCENT} %: {}", grown.join(", "));
+        Ending::new(RunResult::Violated, reason, command)
+    };
+    Ok(ending.omitting("the work in the background").print())
 }
 
 fn count(record: &Record, name: &str) -> u64 {

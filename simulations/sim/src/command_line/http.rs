@@ -5,13 +5,18 @@ use std::process::Command;
 
 use clap::Args;
 
-use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
+use super::ending::Ending;
+use super::exit_code::{PASSED, VIOLATED};
 use super::progress::real_time;
 use super::seeds::Seeds;
 use crate::http_layer::{HttpPlan, HttpReport, run};
+use crate::record::RunResult;
 
 /// Minimum number of seeds from which a sweep must cover every required event.
 const COVERAGE_SEEDS_MIN: u64 = 20;
+
+/// What every run of this simulation leaves out.
+const NO_MODEL: &str = "the log entries: the reference model is not part of this simulation";
 
 /// Events that a sweep must cover. A pass proves nothing about a fault or a client that never occurred.
 const REQUIRED_EVENTS: &[&str] = &[
@@ -94,7 +99,20 @@ impl HttpArguments {
         let took = real_time().saturating_sub(start).as_millis();
         print!("{}", format_report(seed, &report));
         println!("took          {took} ms, {} times real time", u128::from(report.virtual_ms) / took.max(1));
-        if report.violations.is_empty() { PASSED } else { VIOLATED }
+        let violations: Vec<_> =
+            report.violations.iter().map(|(property, what)| format!("{property}: {what}")).collect();
+        let command = self.command(&format!("--seed={seed}"));
+        let ending = if violations.is_empty() {
+            Ending::new(RunResult::Passed, "every property holds", command)
+        } else {
+            Ending::new(RunResult::Violated, violations.join("\n"), command)
+        };
+        ending.omitting(NO_MODEL).print()
+    }
+
+    /// Returns the command that runs this scenario with the given options for the seeds.
+    fn command(&self, seeds: &str) -> String {
+        format!("mpss-sim http {seeds} {}", self.scenario_arguments().join(" "))
     }
 
     #[expect(clippy::print_stdout, reason = "what the command is for")]
@@ -103,17 +121,22 @@ impl HttpArguments {
         let mut counts: BTreeMap<String, u64> = BTreeMap::new();
         for seed in self.seeds.first..=self.seeds.last {
             let (code, text) = self.run_in_child(seed)?;
+            if code == Some(i32::from(VIOLATED)) {
+                // The child's output has the ending.
+                print!("{text}");
+                return Ok(VIOLATED);
+            }
             if code != Some(i32::from(PASSED)) {
-                println!("{text}");
-                println!("again         mpss-sim http --seed={seed} {}", self.scenario_arguments().join(" "));
-                return Ok(if code == Some(i32::from(VIOLATED)) { VIOLATED } else { INCONCLUSIVE });
+                return Ok(Ending::new(RunResult::Inconclusive, text, self.command(&format!("--seed={seed}"))).print());
             }
             if self.twice {
                 let again = self.run_in_child(seed)?.1;
                 let traces = [&text, &again].map(|text| field(text, "trace").to_owned());
                 if traces[0].is_empty() || traces[0] != traces[1] {
-                    println!("seed {seed}: {}, then {}\n{text}\n{again}", traces[0], traces[1]);
-                    return Ok(VIOLATED);
+                    print!("{text}{again}");
+                    let reason = format!("seed {seed}: {}, then {}", traces[0], traces[1]);
+                    let command = self.command(&format!("--seeds={seed}..{seed} --twice"));
+                    return Ok(Ending::new(RunResult::Violated, reason, command).omitting(NO_MODEL).print());
                 }
             }
             virtual_ms += field(&text, "virtual time").trim_end_matches(" ms").parse::<u64>().unwrap_or(0);
@@ -127,17 +150,18 @@ impl HttpArguments {
         }
         let (runs, took) = (self.seeds.count(), real_time().saturating_sub(start));
         let twice = if self.twice { " twice, equal traces" } else { "" };
-        println!(
+        let reason = format!(
             "{runs} seeds{twice}, 0 violations; {} virtual seconds in {} s, {} times real time",
             virtual_ms / 1_000,
             took.as_secs(),
             u128::from(virtual_ms) / took.as_millis().max(1)
         );
-        let unseen: Vec<_> = REQUIRED_EVENTS.iter().filter(|what| !counts.contains_key(**what)).collect();
-        if runs >= COVERAGE_SEEDS_MIN && !self.calm && !unseen.is_empty() {
-            return Err(format!("never seen in {runs} seeds: {unseen:?}"));
-        }
-        Ok(PASSED)
+        let unseen = REQUIRED_EVENTS.iter().filter(|what| !self.calm && !counts.contains_key(**what));
+        let unseen: Vec<String> = unseen.map(|what| (*what).to_owned()).collect();
+        let is_covered = runs < COVERAGE_SEEDS_MIN || unseen.is_empty();
+        let result = if is_covered { RunResult::Passed } else { RunResult::Inconclusive };
+        let command = self.command(&format!("--seeds={}{}", self.seeds, if self.twice { " --twice" } else { "" }));
+        Ok(Ending::new(result, reason, command).omitting(NO_MODEL).omitting_all("not covered", unseen).print())
     }
 
     /// Returns the arguments that reproduce this scenario in another process.
@@ -168,12 +192,6 @@ fn format_report(seed: u64, report: &HttpReport) -> String {
     }
     for event in &report.last {
         line("", event.clone());
-    }
-    for (property, what) in &report.violations {
-        line("VIOLATED", format!("{property}: {what}"));
-    }
-    if report.violations.is_empty() {
-        line("result", "passed".to_owned());
     }
     text
 }

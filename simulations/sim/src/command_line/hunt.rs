@@ -3,9 +3,11 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use parking_lot::Mutex;
+
 use super::arguments::HuntArguments;
 use super::child_process::{self, Outcome};
-use super::exit_code::{PASSED, VIOLATED};
+use super::ending::Ending;
 use super::mutants;
 use super::progress::real_time;
 use super::seeds::Seeds;
@@ -21,6 +23,7 @@ pub(super) fn run(args: &HuntArguments) -> Result<u8, String> {
     if let Some(unknown) = args.mutant.iter().find(|name| !known.contains(&name.as_str())) {
         return Err(format!("--mutant: {unknown:?} is none of {}", known.join(", ")));
     }
+    let all = known.len();
     let wanted: Vec<_> = args
         .share
         .of(known)
@@ -28,21 +31,34 @@ pub(super) fn run(args: &HuntArguments) -> Result<u8, String> {
         .collect();
     // Most mutants are detected by their first seed, so parallelize over mutants rather than seeds.
     let jobs = child_process::parallelism(args.jobs);
-    let (next, escaped) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let next = AtomicUsize::new(0);
+    let escaped = Mutex::new(Vec::new());
     std::thread::scope(|scope| {
         for _ in 0..jobs.min(wanted.len()) {
             scope.spawn(|| {
                 while let Some(mutant) = wanted.get(next.fetch_add(1, Ordering::Relaxed)) {
                     let (line, is_found) = hunt_mutant(mutant, args, (jobs / wanted.len()).max(1));
                     println!("{line}");
-                    escaped.fetch_add(usize::from(!is_found), Ordering::Relaxed);
+                    if !is_found {
+                        escaped.lock().push(*mutant);
+                    }
                 }
             });
         }
     });
     let escaped = escaped.into_inner();
-    println!("{} of {} mutants found", wanted.len() - escaped, wanted.len());
-    Ok(if escaped == 0 { PASSED } else { VIOLATED })
+    let reason = format!("{} of {} mutants found", wanted.len() - escaped.len(), wanted.len());
+    let result = if escaped.is_empty() { RunResult::Passed } else { RunResult::Violated };
+    let mut command = format!("mpss-sim hunt {} --seeds={}", args.scenario_options.arguments().join(" "), args.seeds);
+    let rerun = if escaped.is_empty() { &wanted } else { &escaped };
+    if rerun.len() < all {
+        command.extend(rerun.iter().map(|mutant| format!(" --mutant={mutant}")));
+    }
+    let mut ending = Ending::new(result, reason, command);
+    if wanted.len() < all {
+        ending = ending.omitting(format!("the other {} mutants", all - wanted.len()));
+    }
+    Ok(ending.print())
 }
 
 /// Runs seeds with one mutant until it is detected. Returns the report line and whether it was detected.

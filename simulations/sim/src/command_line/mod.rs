@@ -5,6 +5,7 @@ use std::process::ExitCode;
 mod arguments;
 mod child_process;
 mod country;
+mod ending;
 mod exit_code;
 mod explain;
 mod http;

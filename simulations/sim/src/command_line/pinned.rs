@@ -1,18 +1,21 @@
 //! The `pinned` subcommand: reruns every seed that ever failed, as a regression test.
 
+use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 use serde::Deserialize;
 
 use super::arguments::PinnedArguments;
 use super::child_process::{self, Outcome};
-use super::exit_code::{self, INCONCLUSIVE, PASSED};
+use super::ending::Ending;
 use super::progress::Progress;
 use super::seeds::Seeds;
 use super::text_output;
-use crate::record::RunResult;
+use crate::record::{Record, RunResult};
 use crate::scenario::Scenario;
 
+/// The command that reruns them all.
+const COMMAND: &str = "mpss-sim pinned";
 /// Known bugs, each with the scenario that reproduces it.
 const LIST: &str = include_str!("../../pinned.toml");
 
@@ -54,8 +57,12 @@ pub(super) fn run(args: &PinnedArguments) -> Result<u8, String> {
         child_process::run(None, scenario.seed.unwrap_or(1), &[file.display().to_string()])
     };
     let mut failed = None;
+    let mut counts = BTreeMap::new();
     child_process::run_all(&seeds, args.jobs, work, |Outcome { seed: number, record }| {
         progress.increment("");
+        for (name, times) in record.iter().flat_map(|record| &record.counts) {
+            *counts.entry(name.clone()).or_default() += times;
+        }
         if failed.is_none() && !matches!(&record, Ok(record) if record.result == RunResult::Passed) {
             failed = Some((number, record));
         }
@@ -67,19 +74,14 @@ pub(super) fn run(args: &PinnedArguments) -> Result<u8, String> {
         progress.end_line();
         let entry = &list.pinned[usize::try_from(number - 1).unwrap_or(0)];
         println!("{}: {}", entry.name, entry.found);
-        return match record {
-            Ok(record) => {
-                print!("{}", text_output::format_record(&record));
-                Ok(exit_code::of(record.result))
-            }
-            Err(what) => {
-                println!("{what}");
-                Ok(INCONCLUSIVE)
-            }
-        };
+        return Ok(match record {
+            // The run's own command names a temporary file.
+            Ok(record) => text_output::print_record(&Record { command: COMMAND.to_owned(), ..*record }),
+            Err(what) => Ending::new(RunResult::Inconclusive, what, COMMAND).print(),
+        });
     }
-    println!("{} pinned runs, 0 violations", list.pinned.len());
-    Ok(PASSED)
+    let reason = format!("{} pinned runs, 0 violations", list.pinned.len());
+    Ok(Ending::new(RunResult::Passed, reason, COMMAND).with_model_counts(&counts).print())
 }
 
 fn create_temp_dir() -> Result<std::path::PathBuf, String> {

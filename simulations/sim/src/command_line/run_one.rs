@@ -51,10 +51,9 @@ pub(super) fn run(args: &RunArguments, entropy: Entropy) -> Result<u8, String> {
     outputs::write("--junit", args.junit.as_deref(), || junit::of_run(&record))?;
     if args.print_json {
         println!("{}", serde_json::to_string(&record).map_err(|error| error.to_string())?);
-    } else {
-        print!("{}", text_output::format_record(&record));
+        return Ok(exit_code::of(record.result));
     }
-    Ok(exit_code::of(record.result))
+    Ok(text_output::print_record(&record))
 }
 
 fn command_line(args: &RunArguments, seed: u64) -> String {

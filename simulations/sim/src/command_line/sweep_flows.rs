@@ -1,11 +1,13 @@
 //! `sweep flows`: sweeps every flow of the specification under random faults, and prints one row for each.
 
+use std::collections::BTreeMap;
+
 use mpss_cli::{Align, Printer, Table};
 use mpss_steps::{FLOWS, Flow};
 
 use super::arguments::SweepArguments;
 use super::child_process::{self, Outcome};
-use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
+use super::ending::Ending;
 use super::progress::Progress;
 use super::{outputs, text_output};
 use crate::record::RunResult;
@@ -53,16 +55,30 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     let runs = || summaries.iter().flat_map(|summary| &summary.seeds);
     let failed = runs().filter(|run| run.result != RunResult::Passed).count();
     let all_hits: u64 = summaries.iter().map(hits).sum();
-    println!("{} runs, {failed} failed, {all_hits} faults hit, {} s", runs().count(), progress.elapsed().as_secs());
-    if runs().any(|run| run.result == RunResult::Violated) {
-        return Ok(VIOLATED);
+    let seconds = progress.elapsed().as_secs();
+    let reason = format!("{} runs, {failed} failed, {all_hits} faults hit, {seconds} s", runs().count());
+    let spared = summaries.iter().filter(|summary| hits(summary) == 0);
+    let spared: Vec<String> = spared.map(|summary| summary.scenario.clone()).collect();
+    let result = if runs().any(|run| run.result == RunResult::Violated) {
+        RunResult::Violated
+    } else if failed > 0 || (args.require == "all" && !spared.is_empty()) {
+        RunResult::Inconclusive
+    } else {
+        RunResult::Passed
+    };
+    let command = match summaries.iter().find_map(|summary| summary.violations.first()) {
+        Some(violation) => violation.command.clone(),
+        None => {
+            let arguments = args.scenario_options.arguments().join(" ");
+            format!("mpss-sim sweep {arguments} --seeds={} --require={}", args.seeds, args.require)
+        }
+    };
+    let mut counts = BTreeMap::new();
+    for (name, times) in summaries.iter().flat_map(|summary| &summary.counts) {
+        *counts.entry(name.clone()).or_default() += times;
     }
-    let spared = summaries.iter().filter(|summary| args.require == "all" && hits(summary) == 0);
-    let spared: Vec<&str> = spared.map(|summary| summary.scenario.as_str()).collect();
-    if !spared.is_empty() {
-        print!("{}", text_output::row("inconclusive", &format!("no fault hit: {}", spared.join(", "))));
-    }
-    Ok(if failed == 0 && spared.is_empty() { PASSED } else { INCONCLUSIVE })
+    let ending = Ending::new(result, reason, command).with_model_counts(&counts);
+    Ok(ending.omitting_all("flows that no fault hit", spared).print())
 }
 
 /// Runs the seeds of one flow until one fails.

@@ -5,11 +5,13 @@ use std::collections::BTreeMap;
 use mpss_cli::{Align, Printer, Table};
 use mpss_steps::report::step_lines;
 
+use super::ending::Ending;
 use super::exit_code::PASSED;
 use crate::oracle;
-use crate::record::{Record, RunResult};
+use crate::record::Record;
 use crate::scenario::{FaultKind, Scenario, built_in, named};
 use crate::steps::STEPS_PROPERTY;
+use crate::tally::MODEL_SKIPPED_PREFIX;
 
 /// Number of event log lines shown with a violation.
 const CONTEXT_LINES: usize = 40;
@@ -29,8 +31,9 @@ const GROUPS: [(&str, &str); 8] = [
     ("background", crate::oracle::work::BACKGROUND),
 ];
 
-/// Formats a row of a summary, with its line end.
+/// Formats a row of a summary, with its line end. Further lines of `what` stay in its column.
 pub(super) fn row(name: &str, what: &str) -> String {
+    let what = what.trim_end().replace('\n', &format!("\n{:NAME_WIDTH$} ", ""));
     format!("{name:<NAME_WIDTH$} {what}\n")
 }
 
@@ -38,7 +41,8 @@ pub(super) fn row(name: &str, what: &str) -> String {
 pub(super) fn format_counts(counts: &BTreeMap<String, u64>) -> String {
     let mut groups: [Vec<String>; GROUPS.len()] = Default::default();
     let mut others = Vec::new();
-    for (name, times) in counts.iter().filter(|(_, times)| **times > 0) {
+    // The ending lists what the model did not compare.
+    for (name, times) in counts.iter().filter(|(name, times)| **times > 0 && !name.starts_with(MODEL_SKIPPED_PREFIX)) {
         match GROUPS.iter().position(|(_, prefix)| name.starts_with(*prefix)) {
             Some(index) => groups[index].push(format!("{} {times}", &name[GROUPS[index].1.len()..])),
             None => others.push(format!("{name} {times}")),
@@ -50,7 +54,7 @@ pub(super) fn format_counts(counts: &BTreeMap<String, u64>) -> String {
 }
 
 /// Formats `items` as a row that wraps between items.
-fn list(name: &str, items: &[String]) -> String {
+pub(super) fn list(name: &str, items: &[String]) -> String {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {
@@ -61,7 +65,14 @@ fn list(name: &str, items: &[String]) -> String {
     lines.iter().enumerate().map(|(index, line)| row(if index == 0 { name } else { "" }, line)).collect()
 }
 
-/// Formats the summary of a run.
+/// Prints the summary of a run and its ending, and returns the exit code.
+#[expect(clippy::print_stdout, reason = "the command's output")]
+pub(super) fn print_record(record: &Record) -> u8 {
+    print!("{}", format_record(record));
+    Ending::of_run(record).print()
+}
+
+/// Formats the summary of a run, with the events before each violation.
 pub(super) fn format_record(record: &Record) -> String {
     let speed = record.virtual_ms / record.real_ms.max(1);
     let seen = record.coverage.values().filter(|times| **times > 0).count();
@@ -76,19 +87,12 @@ pub(super) fn format_record(record: &Record) -> String {
     if record.steps.is_none() {
         rows.push(row("coverage", &format!("{seen} of {} required situations", record.coverage.len())));
     }
-    let failed_step = record.steps.as_ref().and_then(mpss_steps::RunResult::failed_step);
     for violation in &record.violations {
         let context = violation.context.iter().rev().take(CONTEXT_LINES).rev();
         for around in context.filter(|around| !around.what.contains(STEPS_PROPERTY)) {
             rows.push(row("", &format!("{:>9} ms  {}", around.at_ms, around.what)));
         }
-        let what = match failed_step.filter(|_| violation.property == STEPS_PROPERTY) {
-            Some(step) => format!("see line {} above", step.line),
-            None => violation.what.clone(),
-        };
-        rows.push(row("VIOLATED", &format!("{} ({}): {what}", violation.property, violation.clause)));
     }
-    rows.push(if record.result == RunResult::Passed { row("result", "passed") } else { row("rerun", &record.command) });
     rows.concat()
 }
 

@@ -3,10 +3,10 @@
 
 use super::arguments::TwiceArguments;
 use super::child_process::{self, Outcome};
-use super::exit_code::{INCONCLUSIVE, PASSED, VIOLATED};
+use super::ending::Ending;
 use super::progress::Progress;
+use crate::record::RunResult;
 
-#[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn run(args: &TwiceArguments) -> Result<u8, String> {
     args.scenario_options.scenario()?;
     let arguments = args.scenario_options.arguments();
@@ -23,22 +23,27 @@ pub(super) fn run(args: &TwiceArguments) -> Result<u8, String> {
             first.trace, first.events, second.trace, second.events
         ))
     };
-    child_process::run_all(&args.seeds, args.jobs, work, |Outcome { record, .. }: Outcome| {
+    child_process::run_all(&args.seeds, args.jobs, work, |Outcome { seed, record }| {
         progress.increment("");
         match record {
             Ok(_) => equal += 1,
-            Err(what) => failure = failure.take().or(Some(what)),
+            Err(what) => failure = failure.take().or(Some((seed, what))),
         }
         failure.is_none()
     });
-    if let Some(what) = failure {
+    let with = args.with.as_ref().map(|binary| format!(" --with={}", binary.display())).unwrap_or_default();
+    let command = |seeds: String| format!("mpss-sim twice {} --seeds={seeds}{with}", arguments.join(" "));
+    let ending = if let Some((seed, what)) = failure {
         progress.end_line();
-        println!("{what}");
-        return Ok(if what.contains(", then ") { VIOLATED } else { INCONCLUSIVE });
-    }
-    let builds = if args.with.is_some() { " by two builds" } else { "" };
-    println!("{equal} seeds twice{builds}: {equal} equal traces, in {} s", progress.elapsed().as_secs());
-    Ok(PASSED)
+        let result = if what.contains(", then ") { RunResult::Violated } else { RunResult::Inconclusive };
+        Ending::new(result, what, command(format!("{seed}..{seed}")))
+    } else {
+        let builds = if args.with.is_some() { " by two builds" } else { "" };
+        let reason =
+            format!("{equal} seeds twice{builds}: {equal} equal traces, in {} s", progress.elapsed().as_secs());
+        Ending::new(RunResult::Passed, reason, command(args.seeds.to_string()))
+    };
+    Ok(ending.omitting("the verdicts of the runs, which `sweep` reports").print())
 }
 
 #[cfg(test)]

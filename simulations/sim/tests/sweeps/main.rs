@@ -10,7 +10,7 @@ use simulator::{count, passes};
 /// Sweeps seeds 1 to `last` of a scenario at its full length.
 fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
     let report = passes(&["sweep", scenario, "--seeds", &format!("1..{last}"), "--require", "nothing"]);
-    assert!(report.contains(&format!("\n{last} seeds, 0 violations")), "{report}");
+    assert!(report.contains(&format!("passed: {last} seeds, 0 violations")), "{report}");
     assert_model_compared(&report, model_percent_min);
     assert_production_features_ran(&report);
 }
@@ -95,10 +95,10 @@ fn customer_service_and_takeovers_are_covered_and_violate_no_property() {
     assert!(report.contains("1 seeds, 0 violations"), "{report}");
     // These depend on the winner of a race, so a single seed often lacks one of them.
     let races = ["answer after the deadline", "leader crashed at a deadline", "reversal during a dispute"];
-    let situations: Vec<_> = report.lines().filter(|line| line.contains("  service:")).collect();
-    assert!(situations.len() > races.len(), "{report}");
-    for line in situations {
-        assert!(line.ends_with("(in 1 seeds)") || races.iter().any(|race| line.contains(race)), "{line}: {report}");
+    let (covered, missed) = report.split_once("\nverdict").expect("the report has a verdict");
+    assert!(covered.matches("  service:").count() > races.len(), "{report}");
+    for situation in missed.split("service:").skip(1) {
+        assert!(races.iter().any(|race| situation.trim_start().starts_with(race)), "{situation}: {report}");
     }
     for happened in ["disputes", "acknowledged texts", "delegated requests", "rows recalled", "province_cut"] {
         assert!(count(&report, happened) > 0, "{happened}: {report}");
@@ -332,7 +332,7 @@ fn damage_on_all_disks_is_covered_and_violates_no_property() {
 #[test]
 fn every_flow_passes_under_random_faults() {
     let report = passes(&["sweep", "flows", "--seeds", "1..1", "--require", "nothing"]);
-    let totals = report.lines().find_map(|line| line.strip_prefix("16 runs, 0 failed, "));
+    let totals = report.lines().find_map(|line| line.strip_prefix("verdict       passed: 16 runs, 0 failed, "));
     let hits = totals.and_then(|totals| totals.split(' ').next()?.parse::<u64>().ok());
     assert!(hits.is_some_and(|hits| hits >= 16), "{report}");
 }

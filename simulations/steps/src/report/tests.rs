@@ -212,11 +212,11 @@ fn report_is_self_contained_and_flow_page_has_no_inline_style() {
 fn step_lines_interleave_faults_and_explain_the_failure() {
     let expected = [
         "set-up",
-        "  passed    0.000 s  line 4: open wang",
+        "  passed    0.010 s  line 4: open wang",
         "normal case: Pays at home",
-        "  passed    0.100 s  line 6: order o1",
+        "  passed    0.110 s  line 6: order o1",
         "            0.120 s  fault begins: cut 51",
-        "  FAILED    0.300 s  line 7: refund o1",
+        "  FAILED    0.310 s  line 7: refund o1",
         "                         expected: ok",
         "                         actual:   refused not_paid",
         "failure case: No money",
@@ -225,7 +225,8 @@ fn step_lines_interleave_faults_and_explain_the_failure() {
     assert_eq!(step_lines(&failed_run()).lines().collect::<Vec<_>>(), expected);
     let text = step_lines(&passed_run());
     assert!(
-        text.contains("1.000 s  fault continues: cut 51") && text.ends_with("1.005 s  fault ends: cut 51\n"),
+        text.contains("1.000 s  fault continues: cut 51")
+            && text.ends_with("1.005 s  fault ends: cut 51\n  passed    1.010 s  line 9: order o2\n"),
         "{text}"
     );
 }

@@ -6,7 +6,8 @@ use super::timeline::{Entry, Timeline, timelines};
 use crate::result::{RunResult, StepStatus};
 
 /// Formats the cases of `run` for a terminal: one line for each step that ran and for each change of a fault, with the
-/// seconds since the first step. A failed step is followed by its expected and its actual result.
+/// seconds since the first step. A step has the time at which it ended, because an assertion may be false until then. A
+/// failed step is followed by its expected and its actual result.
 #[must_use]
 pub fn step_lines(run: &RunResult) -> String {
     let mut text: String = timelines(run).iter().map(case_lines).collect();
@@ -22,8 +23,14 @@ pub fn step_lines(run: &RunResult) -> String {
 /// Formats one case.
 pub(super) fn case_lines(timeline: &Timeline<'_>) -> String {
     let mut lines = vec![printable(&format!("{}\n", timeline.name()))];
-    for (at_ms, entry) in &timeline.entries {
-        let at = format!("{} s", numbers::clock(*at_ms));
+    let ended = timeline.entries.iter().map(|(at_ms, entry)| match entry {
+        Entry::Step(step) => (at_ms.saturating_add(step.duration_ms), entry),
+        Entry::Fault { .. } => (*at_ms, entry),
+    });
+    let mut entries: Vec<_> = ended.collect();
+    entries.sort_by_key(|(at_ms, _)| *at_ms);
+    for (at_ms, entry) in entries {
+        let at = format!("{} s", numbers::clock(at_ms));
         match entry {
             Entry::Step(step) if step.status == StepStatus::Failed => {
                 lines.push(line("FAILED", &at, &step.to_string()))
