@@ -199,6 +199,12 @@ impl IsmpRail {
         Self { link }
     }
 
+    /// Returns this rail with its link wrapped by `wrap`.
+    #[must_use]
+    pub fn map_link(&self, wrap: impl FnOnce(Arc<dyn IsmpLink>) -> Arc<dyn IsmpLink>) -> Self {
+        Self::new(wrap(self.link.clone()))
+    }
+
     async fn exchange(&self, request: IsmpRequest, timeout: Duration, step: CallStep) -> CallResult {
         match self.link.exchange(request, timeout).await {
             Ok(IsmpResponse::Call(response)) => interpret(response, step),

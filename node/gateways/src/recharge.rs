@@ -174,6 +174,12 @@ impl RechargeRail {
         Self { link, cipher }
     }
 
+    /// Returns this rail with its link wrapped by `wrap`.
+    #[must_use]
+    pub fn map_link(&self, wrap: impl FnOnce(Arc<dyn RechargeLink>) -> Arc<dyn RechargeLink>) -> Self {
+        Self::new(wrap(self.link.clone()), self.cipher.clone())
+    }
+
     /// Converts a rail request to a platform call. Returns `None` if the PIN is missing or cannot be decrypted.
     fn call_of(&self, request: &RailRequest) -> Option<RechargeCall> {
         let call = &request.call;

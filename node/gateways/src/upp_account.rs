@@ -152,6 +152,12 @@ impl UppRail {
         Self { link }
     }
 
+    /// Returns this rail with its link wrapped by `wrap`.
+    #[must_use]
+    pub fn map_link(&self, wrap: impl FnOnce(Arc<dyn UppLink>) -> Arc<dyn UppLink>) -> Self {
+        Self::new(wrap(self.link.clone()))
+    }
+
     async fn exchange(&self, request: UppRequest, timeout: Duration, step: CallStep) -> CallResult {
         match self.link.exchange(request, timeout).await {
             Ok(UppResponse::Call(response)) => interpret(response, step),

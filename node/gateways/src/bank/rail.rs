@@ -121,6 +121,12 @@ impl BankRail {
         Self { link, acquirer, timed_out: Mutex::default() }
     }
 
+    /// Returns this rail with its link wrapped by `wrap`.
+    #[must_use]
+    pub fn map_link(&self, wrap: impl FnOnce(Arc<dyn BankLink>) -> Arc<dyn BankLink>) -> Self {
+        Self::new(wrap(self.link.clone()), self.acquirer.clone())
+    }
+
     async fn send_call(&self, request: &RailRequest) -> CallResult {
         let repeat = request.is_repeat();
         let message = match self.message(request) {
