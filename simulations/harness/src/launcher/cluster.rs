@@ -96,7 +96,8 @@ impl Cluster {
         }
         let probes = Client::new("probe", Arc::new(BuiltInUsers(link.clone())));
         let (dir, fatal) = (dir.to_owned(), Fatal::new(None));
-        let taps = Taps { recorder: simulators.recorder.clone(), cut_off: Arc::default() };
+        let taps =
+            Taps { recorder: simulators.recorder.clone(), cut_off: Arc::default(), adapter: plan.adapter.clone() };
         let cluster = Self { plan, dir, layout, nodes, link, probes, clocks, fatal, simulators, taps, threads };
         cluster.route(&|_, node| node.addresses())?;
         Ok(cluster)

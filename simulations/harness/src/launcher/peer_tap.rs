@@ -12,6 +12,8 @@ use mpss_routing::{PeerCall, PeerError, PeerReply, PeerTransport};
 use mpss_runtime::BoxFuture;
 use parking_lot::Mutex;
 
+use super::plan::Adapter;
+
 /// The paths of the inter-province API that belong to a subscriber's business. All others are background traffic.
 const BUSINESS_PATHS: [&str; 4] =
     ["/peer/v1/payments", "/peer/v1/transfers", "/peer/v1/awards", "/peer/v1/payment-codes"];
@@ -22,6 +24,8 @@ pub struct Taps {
     pub recorder: Recorder,
     /// The provinces that can neither call others nor be called.
     pub cut_off: Arc<Mutex<BTreeSet<ProvinceId>>>,
+    /// See [`Plan::adapter`](super::Plan::adapter).
+    pub adapter: Option<Adapter>,
 }
 
 /// A transport that records business calls and forwarded changes.

@@ -1,9 +1,12 @@
 //! The description of a cluster.
 
 use std::collections::BTreeMap;
-use std::fmt::Display;
+use std::fmt::{self, Display};
+use std::sync::Arc;
 
+use mpss_core::external::ExternalSystems;
 use mpss_domain::{LogTime, ProvinceId};
+use mpss_runtime::Env;
 
 /// How nodes run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +26,18 @@ pub enum Mode {
     Development,
     /// Like `Development`, but without any TLS.
     Plaintext,
+}
+
+type Adapt = dyn Fn(&mut ExternalSystems, ProvinceId, &Env) + Send + Sync;
+
+/// A function that wraps the clients of a node on threads each time the node starts.
+#[derive(Clone)]
+pub struct Adapter(pub Arc<Adapt>);
+
+impl fmt::Debug for Adapter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Adapter")
+    }
 }
 
 /// The description of a [`Cluster`](super::Cluster).
@@ -46,6 +61,8 @@ pub struct Plan {
     pub has_smpp: bool,
     /// Whether the messages between provinces and with the simulators are recorded. Needs nodes on threads.
     pub is_recorded: bool,
+    /// Wraps the clients of each node, outside the recording. Needs nodes on threads.
+    pub adapter: Option<Adapter>,
     /// Business time at the start; the system time if `None`. Child processes need the `mutants` feature for it.
     pub starts_at: Option<LogTime>,
     /// Lines of `section.key = value` for every node. A line overrides generated and earlier lines with its key.
@@ -67,6 +84,7 @@ impl Plan {
             portal_urls: BTreeMap::new(),
             has_smpp: false,
             is_recorded: false,
+            adapter: None,
             starts_at: None,
             settings: Vec::new(),
         }

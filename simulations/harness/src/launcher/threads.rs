@@ -155,9 +155,13 @@ async fn start(
         .map_err(|error| refused(error.into()))?;
     let env = Env { clock: clock.over(env.clock.clone()), ..env };
     let province: ProvinceId = settings.node.province.parse().expect("loaded settings name a province");
+    let node_env = env.clone();
     let tap = move |external: &mut ExternalSystems| {
         if taps.recorder.is_on() {
-            external.peers = Arc::new(PeerTap::new(external.peers.clone(), taps, province));
+            external.peers = Arc::new(PeerTap::new(external.peers.clone(), taps.clone(), province));
+        }
+        if let Some(adapter) = &taps.adapter {
+            adapter.0(external, province, &node_env);
         }
     };
     let node = Node::start_adapted(settings, env, listeners, Box::new(tap)).await.map_err(refused)?;
