@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use mpss_domain::{Batch, CommandEnvelope, Refusal, State};
+use mpss_domain::state::journal::JournalBody;
+use mpss_domain::{Batch, Command, CommandEnvelope, Refusal, State};
 
 use crate::script;
 
@@ -65,6 +66,41 @@ fn every_script_passes_the_day_checks() {
             }
         }
     }
+}
+
+/// The simulator reads the golden file, and reports which of its commands a sweep has not reached.
+#[test]
+fn commands_that_post_or_call_a_rail_match_the_golden_file() {
+    let mut names = BTreeSet::new();
+    for (province, log) in run_all().into_iter().flat_map(|(_, run)| run.logs) {
+        let mut state = State::new(province);
+        for batch in log {
+            // What the start of an entry posts, such as the end of a month, is not the work of its command.
+            let at_start = moves(&mut state.clone(), &Batch { at: batch.at, commands: Vec::new() });
+            if let (true, [only]) = (moves(&mut state, &batch) > at_start, batch.commands.as_slice()) {
+                let approved = match &only.command {
+                    Command::DecideApproval(decision) => state.approval_request(decision.approval),
+                    _ => None,
+                };
+                names.insert(approved.and_then(|row| row.command()).as_ref().unwrap_or(&only.command).name());
+            }
+        }
+    }
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/money_commands.txt");
+    let text: String = names.iter().flat_map(|name| [name, "\n"]).collect();
+    if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
+        std::fs::write(file, &text).expect("the golden file is writable");
+    }
+    assert_eq!(text, std::fs::read_to_string(file).expect("the golden file"), "set MPSS_UPDATE_GOLDEN=1 to update it");
+}
+
+/// Applies `batch`, and returns the number of its postings and of its changes to calls on payment rails.
+fn moves(state: &mut State, batch: &Batch) -> usize {
+    let journal = state.apply(state.index() + 1, batch).journal;
+    journal
+        .iter()
+        .filter(|record| matches!(record.body, JournalBody::Posted { .. } | JournalBody::CallMoved { .. }))
+        .count()
 }
 
 #[test]
