@@ -99,6 +99,7 @@ async fn execute(plan: &RunPlan) -> Record {
         upgraded,
         hot_ms: plan.scenario.topology.hot_ms,
         has_phones: !plan.scenario.steps.is_empty() || plan.scenario.corporate.is_some(),
+        is_intercepted: !plan.scenario.steps.is_empty(),
         has_backups: schedule.iter().any(|injection| injection.kind == FaultKind::Restore),
         recorded: plan.recorded,
         echo: plan.echo,
@@ -431,7 +432,7 @@ impl Runner {
         let stories = if plan.recorded { stories::choose(country, &self.session, &self.leaders) } else { Vec::new() };
         let faults = faults.map(Faults::spans).unwrap_or_default();
         // Faults of rules end after the last step, so only now are all periods complete.
-        let steps = self.steps.map(|result| mpss_steps::RunResult { faults: steps::fault_periods(&faults), ..result });
+        let steps = self.steps.map(|result| steps::with_faults(result, &faults));
         Record {
             format: FORMAT,
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -7,6 +7,7 @@
 //! each flow of the specification.
 
 mod flows;
+mod interception;
 mod interpreter;
 pub mod report;
 mod result;
@@ -15,6 +16,7 @@ pub mod sp_signing;
 mod test_bed;
 
 pub use flows::{FLOWS, Flow, flow};
+pub use interception::{Interceptor, MessageKind, MessageName};
 pub use interpreter::run;
 pub use result::*;
 pub use script::{Mistake, Mistakes, Script, Topology, steps_line};

@@ -1,6 +1,9 @@
 //! The result of a run. All times are in ms on the monotonic clock of the [test bed](crate::TestBed::clock).
 
+use mpss_domain::ProvinceId;
 use serde::{Deserialize, Serialize};
+
+use crate::interception::MessageName;
 
 /// The result of a script.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,6 +16,9 @@ pub struct RunResult {
     pub cases: Vec<CaseResult>,
     /// The faults during the run.
     pub faults: Vec<FaultPeriod>,
+    /// The messages that a step can name, in the order in which they were sent.
+    #[serde(default)]
+    pub named_messages: Vec<NamedMessage>,
     /// An error outside any step, such as a test bed that did not start.
     pub error: Option<String>,
     /// What the check of the ledgers after the steps has found wrong.
@@ -149,12 +155,39 @@ pub enum Party {
     Ismp,
     /// A bank.
     Bank,
+    /// The recharge platform.
+    RechargePlatform,
     /// The SMSC.
     Smsc,
     /// The ISAG.
     Isag,
     /// An SP.
     Sp,
+}
+
+impl Party {
+    /// Returns any node of `province`.
+    #[must_use]
+    pub fn province(province: ProvinceId) -> Self {
+        Self::Node { province: province.to_string(), replica: 0 }
+    }
+}
+
+/// A request or a response that a step can name.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NamedMessage {
+    /// The name.
+    pub name: MessageName,
+    /// The sender of the request, also if this is the response.
+    pub from: Party,
+    /// The receiver of the request.
+    pub to: Party,
+    /// The send time.
+    pub sent_ms: u64,
+    /// The position of the request in [`RunResult::named_messages`].
+    pub request: usize,
+    /// The line of the last request, `together` or `close-day` that had started; 0 before the first.
+    pub line: usize,
 }
 
 /// A request or a response between two parties.

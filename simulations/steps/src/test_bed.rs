@@ -10,7 +10,8 @@ use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
 use mpss_routing::PeerReply;
 use mpss_runtime::{BoxFuture, Clock};
 
-use crate::result::{FaultPeriod, Message};
+use crate::interception::Interceptor;
+use crate::result::{FaultPeriod, Message, Party};
 
 /// The balance of a new account at the simulated UPP.
 pub const UPP_OPENING_BALANCE: Money = Money::fen(20_000);
@@ -61,6 +62,17 @@ pub trait TestBed: Send + Sync {
 
     /// Ends all faults that [`TestBed::inject`] has started.
     fn heal(&self) -> BoxFuture<'_, Result<(), String>>;
+
+    /// Returns the interceptor that is [installed](Interceptor::install) in the nodes. Without one, a step can name only
+    /// the message `request`.
+    fn interceptor(&self) -> Interceptor {
+        Interceptor::default()
+    }
+
+    /// Moves the business clocks of all provinces and partners, including [`TestBed::clock`], forward to `time`.
+    fn advance_clocks(&self, _time: LogTime) -> Result<(), String> {
+        Err("the clocks of these nodes cannot be moved".to_owned())
+    }
 
     /// Returns the journal of `province` from the log time `since` on, as its leader has it. Returns `None` if it cannot
     /// be read now. Earlier records may be included. See [`read_journal`].
@@ -122,6 +134,22 @@ pub enum Caller {
     Bank,
     /// The voice gateway, for this caller. The test bed signs the request with the gateway's key.
     VoiceGateway(Msisdn),
+}
+
+impl Caller {
+    /// Returns its party in a diagram.
+    #[must_use]
+    pub const fn party(&self) -> Party {
+        match self {
+            Self::Subscriber(_) => Party::Subscriber,
+            Self::Staff => Party::Staff,
+            Self::Sp(_) => Party::Sp,
+            Self::Isag(_) => Party::Isag,
+            Self::Upp(_) => Party::Upp,
+            Self::Bank => Party::Bank,
+            Self::VoiceGateway(_) => Party::VoiceGateway,
+        }
+    }
 }
 
 /// The meaning of a request of the UPP, for a test bed that keeps the UPP's own records.
@@ -222,7 +250,7 @@ pub enum ExternalAccount {
     Line,
 }
 
-/// A fault that a step starts.
+/// A fault of nodes that a step starts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
     /// A province is cut off from all others.
@@ -231,8 +259,6 @@ pub enum Fault {
     Crash(NodeTarget),
     /// A node is paused.
     Pause(NodeTarget),
-    /// All requests to a partner are lost.
-    Outage(Partner),
 }
 
 /// The node that a fault hits.

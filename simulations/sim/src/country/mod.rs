@@ -14,6 +14,7 @@ use mpss_routing::HttpPeers;
 use mpss_runtime::memory::{Crash, Device};
 use mpss_runtime::{Env, NodeName, Random};
 use mpss_server::node::Node;
+use mpss_steps::Interceptor;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
@@ -52,6 +53,8 @@ pub struct CountryPlan {
     pub hot_ms: u64,
     /// Whether the nodes accept voice calls and inbound SMS, which only steps and members of companies send.
     pub has_phones: bool,
+    /// Whether steps can hold, drop and duplicate the messages of the nodes.
+    pub is_intercepted: bool,
     /// Whether each node writes a backup, which only the fault `restore` needs.
     pub has_backups: bool,
     /// Whether to record the data for a report.
@@ -158,6 +161,7 @@ struct Parts {
     tally: Tally,
     oracles: Oracles,
     exchanges: Exchanges,
+    interceptor: Interceptor,
     disks: Disks,
     machines: Mutex<BTreeMap<String, Machine>>,
     /// Parsed configuration files, by their text. Parsing is a quarter of the cost of starting a node.
@@ -205,6 +209,7 @@ impl Country {
             tally,
             oracles,
             exchanges,
+            interceptor: Interceptor::default(),
             disks,
             machines: Mutex::new(BTreeMap::new()),
             settings: Mutex::default(),
@@ -311,6 +316,11 @@ impl Country {
     #[must_use]
     pub fn exchanges(&self) -> &Exchanges {
         &self.parts.exchanges
+    }
+
+    /// Returns the interceptor of the nodes' messages.
+    pub(crate) fn interceptor(&self) -> &Interceptor {
+        &self.parts.interceptor
     }
 
     /// Returns the recorder of the messages that `host` sends.
@@ -448,7 +458,7 @@ impl Country {
             let uses_smpp = machine.province.code() != HTTP_SMS_PROVINCE;
             let has_ocs = self.plan().ocs.contains(&machine.province);
             let ocs = has_ocs.then(|| OcsConnection::rail(self.rails(), name, self.tally(), &spawner, clock.clone()));
-            let external = ExternalSystems {
+            let mut external = ExternalSystems {
                 certificates: None,
                 partner_tls: Default::default(),
                 peers: Arc::new(HttpPeers::over(link.clone(), clock, urls)),
@@ -459,6 +469,9 @@ impl Country {
                 rails: Rails { ocs, ..self.rails().for_process(machine.province, &spawner, &recorder) },
                 observer: Some(self.oracles().observer(name, machine.province)),
             };
+            if self.plan().is_intercepted {
+                self.interceptor().install(&mut external, machine.province, &env);
+            }
             let (stop, stopped) = oneshot::channel();
             let settings = settings::of(self, name, machine);
             machine.process = Process::Starting { spawner: spawner.clone(), stop };

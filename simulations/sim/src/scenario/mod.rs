@@ -444,7 +444,11 @@ impl Scenario {
             return Err(invalid("topology.replicas", format!("{} is not 1, 3 or 5", self.topology.replicas)));
         }
         if !self.steps.is_empty() {
-            self.script_from(self.steps_line).map_err(|mistakes| ScenarioError::of_steps(&mistakes))?;
+            let script = self.script_from(self.steps_line).map_err(|mistakes| ScenarioError::of_steps(&mistakes))?;
+            if let Some(line) = script.day_close().filter(|_| !self.has_only_steps()) {
+                let reason = "close-day moves the clocks; remove [calendar] and workload.subscribers".to_owned();
+                return Err(ScenarioError::of_steps(&Mistakes(vec![mpss_steps::Mistake { line, reason }])));
+            }
         }
         self.calendar.check()?;
         if let Some(month) = &self.month {

@@ -8,6 +8,8 @@ use super::{Scenario, ScenarioError};
 pub const NAMED: &[(&str, &str)] = &[
     ("calm", include_str!("../../../scenarios/calm.toml")),
     ("first-steps", include_str!("../../../scenarios/first-steps.toml")),
+    ("overtaking", include_str!("../../../scenarios/overtaking.toml")),
+    ("races", include_str!("../../../scenarios/races.toml")),
     ("closing", include_str!("../../../scenarios/closing.toml")),
     ("upp-wallet", include_str!("../../../scenarios/upp-wallet.toml")),
     ("by-phone", include_str!("../../../scenarios/by-phone.toml")),
@@ -57,5 +59,5 @@ pub fn built_in() -> impl Iterator<Item = (&'static str, &'static str)> {
 #[must_use]
 pub fn named(name: &str) -> Option<Result<Scenario, ScenarioError>> {
     let (_, text) = built_in().find(|(known, _)| *known == name)?;
-    Some(Scenario::parse(text))
+    Some(Scenario::parse(text).map(|scenario| Scenario { name: name.to_owned(), ..scenario }))
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use mpss_runtime::Clock;
-use mpss_steps::{Fault, FaultPeriod, NodeTarget, Partner};
+use mpss_steps::{Fault, FaultPeriod, NodeTarget, RunResult};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 
@@ -18,8 +18,6 @@ use crate::scenario::{FaultKind, Injection, Target};
 /// Number of attempts, `RETRY_INTERVAL` apart, to start a fault whose target is down or has no leader.
 const ATTEMPTS_MAX: u32 = 300;
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// The strength of a fault that loses every request.
-const ALWAYS_PPM: u64 = 1_000_000;
 
 /// The faults of a script.
 pub(super) struct StepFaults {
@@ -76,11 +74,6 @@ impl StepFaults {
         let (mut scripted, mut random) = (take(&self.scripted), take(&self.random));
         tokio::join!(scripted.heal_group(), random.heal_group());
     }
-
-    /// Returns all faults of the run so far.
-    pub(super) fn periods(&self) -> Vec<FaultPeriod> {
-        fault_periods(&self.random.lock().spans())
-    }
 }
 
 /// Replaces a group by an empty one.
@@ -99,21 +92,19 @@ fn injection_of(fault: Fault, lasts: Option<Duration>) -> Injection {
         Fault::Cut(province) => (FaultKind::ProvinceCut, Target::Province(province), 0),
         Fault::Crash(node) => (FaultKind::Crash, machine(node), FaultKind::Crash.default_strength()[1]),
         Fault::Pause(node) => (FaultKind::Pause, machine(node), 0),
-        Fault::Outage(Partner::Bank) => (FaultKind::BankLoses, Target::All, ALWAYS_PPM),
-        Fault::Outage(Partner::Ismp) => (FaultKind::IsmpLoses, Target::All, ALWAYS_PPM),
-        Fault::Outage(Partner::Smsc) => (FaultKind::SmscLoses, Target::All, ALWAYS_PPM),
-        Fault::Outage(Partner::Upp) => (FaultKind::UppLoses, Target::All, ALWAYS_PPM),
     };
     let lasts_ms = lasts.and_then(|lasts| u64::try_from(lasts.as_millis()).ok()).unwrap_or(u64::MAX);
     Injection { step: None, at_ms: 0, kind, target, lasts_ms, strength }
 }
 
-/// Converts the spans of faults for the result of a script.
-pub(crate) fn fault_periods(spans: &[FaultSpan]) -> Vec<FaultPeriod> {
+/// Adds the spans of the simulator's faults to the result of a script.
+pub(crate) fn with_faults(mut result: RunResult, spans: &[FaultSpan]) -> RunResult {
     let period = |span: &FaultSpan| FaultPeriod {
         from_ms: span.from_ms,
         to_ms: Some(span.to_ms),
         text: format!("{} {}", span.kind, span.target),
     };
-    spans.iter().map(period).collect()
+    result.faults.extend(spans.iter().map(period));
+    result.faults.sort_by_key(|fault| fault.from_ms);
+    result
 }

@@ -35,16 +35,7 @@ impl MessageLog {
 
     /// Marks an exchange as a request of a step.
     pub(super) fn add_request(&self, index: usize, caller: &Caller, body: &[u8]) {
-        let sender = match caller {
-            Caller::Subscriber(_) => Party::Subscriber,
-            Caller::Staff => Party::Staff,
-            Caller::Sp(_) => Party::Sp,
-            Caller::Isag(_) => Party::Isag,
-            Caller::Upp(_) => Party::Upp,
-            Caller::Bank => Party::Bank,
-            Caller::VoiceGateway(_) => Party::VoiceGateway,
-        };
-        self.requests.lock().insert(index, StepRequest { sender, soap: [soap_name(body), None] });
+        self.requests.lock().insert(index, StepRequest { sender: caller.party(), soap: [soap_name(body), None] });
     }
 
     /// Notes the response of an exchange, if it is marked.

@@ -12,8 +12,8 @@ use mpss_gateways::isag_sps::IsagSp;
 use mpss_routing::{PeerReply, subscribers_of};
 use mpss_runtime::{BoxFuture, Clock};
 use mpss_steps::{
-    ApiCall, ExternalAccount, Fault, FaultPeriod, IsagLogin, Message, PartnerChange, RunResult, Sp, StepStatus,
-    TestBed, Timing, card_token,
+    ApiCall, ExternalAccount, Fault, FaultPeriod, Interceptor, IsagLogin, Message, PartnerChange, RunResult, Sp,
+    StepStatus, TestBed, Timing, card_token,
 };
 use parking_lot::Mutex;
 
@@ -30,7 +30,7 @@ mod requests;
 mod responses;
 
 use faults::StepFaults;
-pub(crate) use faults::fault_periods;
+pub(crate) use faults::with_faults;
 use messages::MessageLog;
 
 const TIMING: Timing = Timing { step_timeout: Duration::from_secs(180), poll_interval: Duration::from_millis(200) };
@@ -46,6 +46,8 @@ pub(crate) const STEPS_PROPERTY: &str = "steps are as expected";
 /// The simulated country, as steps use it.
 struct SimTestBed {
     session: ApiSession,
+    /// The business clock of the partners.
+    clock: Arc<dyn Clock>,
     /// Number of lines in the scenario's file before the steps.
     lines_before: usize,
     random: Arc<SeededRandom>,
@@ -74,6 +76,7 @@ pub(crate) async fn run(
     let country = session.country().clone();
     let random = country.random().named("steps");
     let bed = SimTestBed {
+        clock: country.calendar().external(),
         faults: StepFaults::new(faults, injections),
         messages: MessageLog::new(scenario.has_only_steps()),
         numbers_taken: Mutex::default(),
@@ -87,6 +90,9 @@ pub(crate) async fn run(
     let mut result = Box::pin(mpss_steps::run(&bed, &script)).await;
     for step in result.cases.iter_mut().flat_map(|case| &mut case.steps) {
         step.line += scenario.steps_line - 1;
+    }
+    for message in &mut result.named_messages {
+        message.line += scenario.steps_line - 1;
     }
     result.title = match mpss_steps::flow(&scenario.name).filter(|flow| flow.file.contains(scenario.steps.as_str())) {
         Some(flow) => flow.title(),
@@ -150,7 +156,7 @@ impl SimTestBed {
 
 impl TestBed for SimTestBed {
     fn clock(&self) -> &dyn Clock {
-        self.country().clock()
+        &*self.clock
     }
 
     fn timing(&self) -> Timing {
@@ -250,6 +256,15 @@ impl TestBed for SimTestBed {
         })
     }
 
+    fn interceptor(&self) -> Interceptor {
+        self.country().interceptor().clone()
+    }
+
+    fn advance_clocks(&self, time: LogTime) -> Result<(), String> {
+        self.country().calendar().advance_to(time);
+        Ok(())
+    }
+
     /// Returns the oracles' copy of the committed records. The final checks compare it with every disk.
     fn journal(&self, province: ProvinceId, since: LogTime) -> BoxFuture<'_, Option<Vec<JournalRecord>>> {
         let records: Vec<JournalRecord> = self.country().oracles().expected(province, |data| {
@@ -262,7 +277,8 @@ impl TestBed for SimTestBed {
         self.messages.of(self.country().exchanges())
     }
 
+    /// Returns none, because some end after the last step. The run adds them with [`with_faults`].
     fn faults(&self) -> Vec<FaultPeriod> {
-        self.faults.periods()
+        Vec::new()
     }
 }

@@ -6,7 +6,7 @@ use mpss_client::{Request, endpoints};
 use mpss_domain::{Money, OrderStatus, ProvinceId};
 use serde_json::Value;
 
-use super::handset::find_sms;
+use super::handset::{find_sms, masked};
 use super::{Interpreter, Verdict};
 use crate::result::Posting;
 use crate::script::step::{self, Step};
@@ -61,12 +61,35 @@ impl Interpreter<'_> {
         let deadline = self.deadline(step);
         loop {
             let mut body = Value::Null;
-            let verdict = self.check(step, &mut body).await;
+            let verdict = if step.alternatives.is_empty() {
+                self.check(step, &mut body).await
+            } else {
+                self.check_alternatives(step).await
+            };
             let is_decided = verdict.is_ok() || (step.get("within").is_none() && has_ended(step, &body));
             if is_decided || !deadline.pause().await {
                 return verdict;
             }
         }
+    }
+
+    /// Checks once whether all assertions of one outcome of `either` hold. The error has the first mismatch of each.
+    async fn check_alternatives(&self, either: &Step) -> Verdict {
+        let mut mismatches = Vec::new();
+        'outcomes: for (index, steps) in either.alternatives.iter().enumerate() {
+            let mut actual = Vec::new();
+            for step in steps {
+                match self.check(step, &mut Value::Null).await.map(|found| masked(&found)) {
+                    Ok(found) => actual.push(found),
+                    Err(found) => {
+                        mismatches.push(format!("outcome {}, {}: {}", index + 1, step.text, masked(&found)));
+                        continue 'outcomes;
+                    }
+                }
+            }
+            return Ok(format!("outcome {}: {}", index + 1, actual.join("; ")));
+        }
+        Err(mismatches.join("; "))
     }
 
     /// Checks an assertion once. If it reads a resource, it stores that in `body`.
@@ -79,6 +102,7 @@ impl Interpreter<'_> {
             "see-card" => self.check_balance(step, ExternalAccount::Card).await,
             "see-line" => self.check_balance(step, ExternalAccount::Line).await,
             "see-catalogue" => self.check_catalogue(step).await,
+            "see-day" => self.check_day(step.value("status")).await,
             "see-posting" => self.check_posting(step).await,
             "see-cdrs" => self.check_cdrs(step).await,
             _ => {

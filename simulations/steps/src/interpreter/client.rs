@@ -106,7 +106,11 @@ fn is_indefinite(response: &Response) -> bool {
 impl<'a> Interpreter<'a> {
     /// Returns a deadline after the timeout of `step`.
     pub(super) fn deadline(&self, step: &Step) -> Deadline<'a> {
-        self.deadline_in(step.duration("within").unwrap_or(self.bed.timing().step_timeout))
+        self.deadline_in(self.timeout_of(step))
+    }
+
+    pub(super) fn timeout_of(&self, step: &Step) -> Duration {
+        step.duration("within").unwrap_or(self.bed.timing().step_timeout)
     }
 
     pub(super) fn deadline_in(&self, timeout: Duration) -> Deadline<'a> {
@@ -129,7 +133,7 @@ impl<'a> Interpreter<'a> {
     pub(super) async fn repeat(&self, step: &Step, call: ApiCall) -> Actual {
         let (deadline, mut last) = (self.deadline(step), String::new());
         loop {
-            if let Some(reply) = self.bed.send(call.clone()).await {
+            if let Some(reply) = self.transmit(call.clone()).await {
                 let response = Response::from(reply);
                 let is_definite = !is_indefinite(&response);
                 let actual = Actual::of(response);

@@ -70,7 +70,7 @@ impl Interpreter<'_> {
             let path = format!("/isag/services/{}", call.interface().name());
             let request = Request::new("POST", path).body("text/xml; charset=utf-8", message);
             let (province, caller) = (province_of(&sp.id), Caller::Isag(sp.clone()));
-            let reply = self.bed.send(ApiCall { province, caller, request, is_check: false }).await;
+            let reply = self.transmit(ApiCall { province, caller, request, is_check: false }).await;
             match reply.and_then(|reply| IsagOutcome::read(&reply.body)) {
                 Some(IsagOutcome { fault: None, .. }) => return Ok(Actual::new(Outcome::Accepted, String::new())),
                 Some(IsagOutcome { fault: Some(code), text }) => {

@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use mpss_domain::{LogTime, Money, Msisdn, ProvinceId};
+use mpss_domain::{BusinessDay, LogTime, Money, Msisdn, ProvinceId};
 
-use crate::result::{CaseResult, RunResult, StepResult, StepStatus};
+use crate::interception::{Interceptor, MessageName, RuleId};
 use crate::script::step::{self, Step};
 use crate::script::{Class, PASSWORD_PLACEHOLDER, Script};
-use crate::test_bed::{ExternalAccount, Fault, Partner, PartnerChange, Sp, SpBehaviour, TestBed};
+use crate::test_bed::{ExternalAccount, PartnerChange, Sp, SpBehaviour, TestBed};
 
 mod accounts;
 mod assertions;
@@ -21,10 +21,14 @@ mod handset;
 mod isag;
 mod orders;
 mod products;
+mod races;
+mod runner;
 #[cfg(test)]
 mod tests;
 
 use client::Actual;
+use runner::Background;
+pub use runner::run;
 
 /// The payment password of every subscriber.
 const PASSWORD: &str = "482913";
@@ -59,8 +63,12 @@ struct Object {
     payer: String,
 }
 
+/// What the steps so far have learnt. A request inside `together` runs on a copy.
+#[derive(Clone)]
 struct Interpreter<'a> {
     bed: &'a dyn TestBed,
+    interceptor: Interceptor,
+    background: Background<'a>,
     run_id: String,
     provinces: &'a [ProvinceId],
     /// The monotonic time of the start.
@@ -82,65 +90,12 @@ struct Interpreter<'a> {
     read_codes: BTreeSet<String>,
     /// The number of the next journal position to report, by province.
     reported: BTreeMap<ProvinceId, u64>,
-}
-
-/// Runs the steps in order. The steps after the first unexpected result are skipped.
-pub async fn run(bed: &dyn TestBed, script: &Script) -> RunResult {
-    let mut interpreter = Interpreter {
-        bed,
-        run_id: bed.run_id(),
-        provinces: script.provinces(),
-        start: bed.clock().monotonic(),
-        since: LogTime(bed.clock().wall_ms().saturating_sub(CLOCK_SKEW_MS)),
-        subscribers: BTreeMap::new(),
-        sps: BTreeMap::new(),
-        objects: BTreeMap::new(),
-        offers: BTreeMap::new(),
-        names: BTreeMap::new(),
-        signing_sps: BTreeSet::new(),
-        codes: BTreeMap::new(),
-        read_codes: BTreeSet::new(),
-        reported: BTreeMap::new(),
-    };
-    let now_ms = || u64::try_from(bed.clock().monotonic().as_millis()).unwrap_or(u64::MAX);
-    let mut cases = Vec::new();
-    let mut starts_ms = Vec::new();
-    let mut has_failed = false;
-    for case in &script.cases {
-        let mut result = CaseResult { kind: case.kind, title: case.title.clone(), ..CaseResult::default() };
-        let is_skipped = has_failed;
-        starts_ms.push(if is_skipped { u64::MAX } else { now_ms() });
-        for step in &case.steps {
-            let line = step.line;
-            let text = step.text.clone();
-            let comment = step.comment.clone();
-            let mut row = StepResult { line, text, comment, expected: expectation(step), ..StepResult::default() };
-            if !has_failed {
-                bed.before_step(line);
-                row.start_ms = now_ms();
-                let verdict = Box::pin(interpreter.execute(step)).await;
-                row.duration_ms = now_ms() - row.start_ms;
-                has_failed = verdict.is_err();
-                row.status = if has_failed { StepStatus::Failed } else { StepStatus::Passed };
-                let (Ok(actual) | Err(actual)) = verdict;
-                row.actual =
-                    if matches!(step.keyword(), "sms" | "see-sms") { handset::masked(&actual) } else { actual };
-            }
-            result.steps.push(row);
-        }
-        if !is_skipped {
-            bed.settle().await;
-            interpreter.report_books(&mut result).await;
-        }
-        cases.push(result);
-    }
-    for message in bed.messages() {
-        if let Some(case) = starts_ms.iter().rposition(|start_ms| *start_ms <= message.sent_ms) {
-            cases[case].messages.push(message);
-        }
-    }
-    let (name, title) = (script.name.clone(), script.title.clone());
-    RunResult { name, title, cases, faults: bed.faults(), ..RunResult::default() }
+    /// The rules that hold messages until `release`.
+    holds: Vec<(MessageName, RuleId)>,
+    /// The day of the last `close-day`.
+    closed_day: Option<BusinessDay>,
+    /// `true` if the last step was a request that was accepted.
+    was_accepted: bool,
 }
 
 /// Describes the result that a step expects.
@@ -150,13 +105,17 @@ fn expectation(step: &Step) -> String {
             step.expected.iter().map(ToString::to_string).collect::<Vec<_>>().join(" or ")
         }
         (Class::Handset, _) => step.get("reply").or(step.get("hears")).unwrap_or_default().to_owned(),
+        (Class::Assertion, "either") => {
+            let text = |steps: &Vec<Step>| steps.iter().map(|step| step.text.as_str()).collect::<Vec<_>>().join("; ");
+            step.alternatives.iter().map(text).collect::<Vec<_>>().join(" or ")
+        }
         (Class::Assertion, "see-sms") => step.argument(1).to_owned(),
         (Class::Assertion, _) => {
             let values = step.values.iter().filter(|(key, _)| *key != "within");
             let values: Vec<_> = values.map(|(key, value)| format!("{key}={value}")).collect();
             if values.is_empty() { "none".to_owned() } else { values.join(" ") }
         }
-        (Class::Control, _) => String::new(),
+        (Class::Control, _) => step.get("accepted").map(|counts| format!("accepted={counts}")).unwrap_or_default(),
     }
 }
 
@@ -179,9 +138,42 @@ fn province_of(id: &str) -> ProvinceId {
     id.split('-').nth(1).and_then(|code| code.parse().ok()).unwrap_or(ProvinceId::NATIONAL)
 }
 
-impl Interpreter<'_> {
+impl<'a> Interpreter<'a> {
+    fn new(bed: &'a dyn TestBed, script: &'a Script, background: Background<'a>) -> Self {
+        Self {
+            bed,
+            interceptor: bed.interceptor(),
+            background,
+            run_id: bed.run_id(),
+            provinces: script.provinces(),
+            start: bed.clock().monotonic(),
+            since: LogTime(bed.clock().wall_ms().saturating_sub(CLOCK_SKEW_MS)),
+            subscribers: BTreeMap::new(),
+            sps: BTreeMap::new(),
+            objects: BTreeMap::new(),
+            offers: BTreeMap::new(),
+            names: BTreeMap::new(),
+            signing_sps: BTreeSet::new(),
+            codes: BTreeMap::new(),
+            read_codes: BTreeSet::new(),
+            reported: BTreeMap::new(),
+            holds: Vec::new(),
+            closed_day: None,
+            was_accepted: false,
+        }
+    }
+
+    /// Returns the monotonic time of the test bed, in ms.
+    fn now_ms(&self) -> u64 {
+        u64::try_from(self.bed.clock().monotonic().as_millis()).unwrap_or(u64::MAX)
+    }
+
     async fn execute(&mut self, step: &Step) -> Verdict {
+        self.was_accepted = false;
         let actual = match step.usage.class {
+            Class::Control if step.keyword() == "release" => return self.release(step).await,
+            Class::Control if step.keyword() == "await" => return self.await_message(step).await,
+            Class::Control if step.keyword() == "close-day" => return self.close_day(step).await,
             Class::Control => return self.control(step).await.map(|()| String::new()),
             Class::Assertion => return self.wait_for(step).await,
             Class::Handset if step.keyword() == "sms" => return self.send_sms(step).await,
@@ -189,6 +181,7 @@ impl Interpreter<'_> {
             Class::Isag => self.isag_request(step).await?,
             Class::Request => Box::pin(self.request(step)).await?,
         };
+        self.was_accepted = actual.is_accepted();
         if step.expected.contains(&actual.outcome) { Ok(actual.to_string()) } else { Err(actual.to_string()) }
     }
 
@@ -219,8 +212,7 @@ impl Interpreter<'_> {
         let bed = self.bed;
         let name = step.name();
         let word = step.argument(1);
-        let (time, lasts) = (step::duration(name).unwrap_or_default(), step.duration("for"));
-        let node = || step::node(name).expect("validated");
+        let time = step::duration(name).unwrap_or_default();
         match step.keyword() {
             "subscriber" => self.subscriber_or_new(step).map(drop),
             "travel" => {
@@ -244,22 +236,17 @@ impl Interpreter<'_> {
                 bed.clock().sleep_until((from + time).max(now)).await;
                 Ok(())
             }
-            "cut" => {
-                let province = name.parse::<ProvinceId>().expect("validated");
-                bed.inject(Fault::Cut(province), lasts).await
-            }
-            "crash" => bed.inject(Fault::Crash(node()), lasts).await,
-            "pause" => bed.inject(Fault::Pause(node()), lasts).await,
+            "cut" | "crash" | "pause" => bed.inject(step.fault().expect("validated"), step.duration("for")).await,
             "outage" => {
-                let partner = match name {
-                    "bank" => Partner::Bank,
-                    "ismp" => Partner::Ismp,
-                    "smsc" => Partner::Smsc,
-                    _ => Partner::Upp,
-                };
-                bed.inject(Fault::Outage(partner), lasts).await
+                self.start_outage(step);
+                Ok(())
             }
-            "heal" => bed.heal().await,
+            "heal" => {
+                // The nodes are back before the held messages arrive.
+                bed.heal().await?;
+                self.interceptor.end_begun().await;
+                Ok(())
+            }
             other => unreachable!("{other} does not control the test bed"),
         }
     }

@@ -91,7 +91,7 @@ impl Interpreter<'_> {
 
     /// Sends a request as the SP of a product or an order.
     pub(super) async fn sp_request(&mut self, step: &Step) -> Result<Actual, String> {
-        let subject = self.object(step.get("product").or(step.get("bet")).unwrap_or(step.name()))?;
+        let subject = self.sp_subject(step)?;
         let msisdn = self.subscriber(step.get("buyer").unwrap_or(subject.payer.as_str())).msisdn.to_string();
         let (request, new_id) = match step.keyword() {
             "sp-charge" => {
@@ -113,8 +113,7 @@ impl Interpreter<'_> {
                 (Request::post("/v1/sp/awards", body), Some("award_id"))
             }
         };
-        let sp = self.sp(&subject.sp)?.id.clone();
-        self.register_key(step, &sp).await?;
+        let sp = self.signing_sp(step).await?;
         let actual = self.send(step, subject.province, Caller::Sp(sp), request).await;
         if let Some(field) = new_id {
             self.define(step, actual.text(field), &subject.sp);
@@ -122,30 +121,42 @@ impl Interpreter<'_> {
         Ok(actual)
     }
 
-    /// Registers the signing key of an SP before its first request. An SP of an earlier run may already have it.
-    async fn register_key(&mut self, step: &Step, sp: &str) -> Result<(), String> {
-        if !self.signing_sps.insert(sp.to_owned()) {
-            return Ok(());
+    /// Returns the product or the order that an SP's request is about.
+    fn sp_subject(&self, step: &Step) -> Result<Object, String> {
+        self.object(step.get("product").or(step.get("bet")).unwrap_or(step.name()))
+    }
+
+    /// Returns the id of the SP that sends a request, and registers its signing key before its first one. An SP of an
+    /// earlier run may already have the key.
+    pub(super) async fn signing_sp(&mut self, step: &Step) -> Result<String, String> {
+        let sp = self.sp(&self.sp_subject(step)?.sp)?.id.clone();
+        if !self.signing_sps.insert(sp.clone()) {
+            return Ok(sp);
         }
-        let request = sp_signing::key_request(sp).with_key(self.key(step, 0));
-        let call = ApiCall { province: province_of(sp), caller: Caller::Staff, request, is_check: true };
+        let request = sp_signing::key_request(&sp).with_key(self.key(step, 0));
+        let call = ApiCall { province: province_of(&sp), caller: Caller::Staff, request, is_check: true };
         let actual = self.repeat(step, call).await;
         if actual.is_accepted() || actual.is_refused(Refusal::SpKeyExists) {
-            Ok(())
+            Ok(sp)
         } else {
             Err(format!("the registration of the SP's key was {actual}"))
         }
     }
 
-    /// Sends a request as the UPP, which calls the national platform.
-    pub(super) async fn upp_request(&mut self, step: &Step) -> Result<Actual, String> {
+    /// Returns the UPP's order that a step names, with a new order number if the name is new.
+    pub(super) fn upp_order(&mut self, step: &Step) -> Object {
         let new = Object {
             id: format!("{}-U{}", self.run_id, step.line),
             province: ProvinceId::NATIONAL,
             sp: String::new(),
             payer: step.value("payer").to_owned(),
         };
-        let order = self.objects.entry(step.name().to_owned()).or_insert(new).clone();
+        self.objects.entry(step.name().to_owned()).or_insert(new).clone()
+    }
+
+    /// Sends a request as the UPP, which calls the national platform.
+    pub(super) async fn upp_request(&mut self, step: &Step) -> Result<Actual, String> {
+        let order = self.upp_order(step);
         let msisdn = self.subscriber(step.get("payer").unwrap_or(order.payer.as_str())).msisdn;
         let (number, payer) = (order.id.as_str(), msisdn.to_string());
         let (kind, request) = match step.keyword() {

@@ -200,6 +200,49 @@ async fn transfer_is_made_again_after_a_timeout_and_its_assertion_fails_at_once(
     assert_eq!(keys, ["r-4-1", "r-4-2"]);
 }
 
+#[tokio::test(start_paused = true)]
+async fn request_in_a_block_overtakes_a_held_one_and_end_counts_the_accepted() {
+    for (count, has_passed) in [("1", true), ("0|2", false)] {
+        let steps = format!(
+            "hold request times=1\ntogether\nfreeze alice -> refused account_closed\nclose alice\n\
+             await request.response\nrelease request\nend accepted={count}"
+        );
+        let responses = vec![(200, Value::Null), (422, json!({ "code": "account_closed" }))];
+        let (result, keys) = run_steps(&steps, responses).await;
+        assert_eq!(keys, ["r-7-1", "r-6-1"]);
+        assert_eq!(result.has_passed(), has_passed, "{result:#?}");
+        assert_eq!(result.steps().last().map(|step| step.actual.as_str()), Some("accepted=1"));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn fault_that_meets_no_message_fails() {
+    for steps in ["drop payment\nheal", "crash leader:44 at=payment", "await payment", "hold payment\nrelease payment"]
+    {
+        let (result, _) = run_steps(steps, Vec::new()).await;
+        assert_eq!(result.failed_step().map(|step| step.actual.as_str()), Some("no payment was sent"), "{steps}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn either_holds_only_if_all_assertions_of_one_outcome_do() {
+    let steps =
+        "either within=0s\naccount alice balance=1.00\naccount alice held=0.00\nor\naccount alice balance=2.00\nend";
+    for (balance, held, actual) in [
+        ("1.00", "0.00", Ok("outcome 1: balance=1.00; held=0.00")),
+        ("2.00", "0.00", Ok("outcome 2: balance=2.00")),
+        (
+            "1.00",
+            "3.00",
+            Err("outcome 1, account alice held=0.00: held=3.00; outcome 2, account alice balance=2.00: balance=1.00"),
+        ),
+    ] {
+        let (result, _) = run_steps(steps, vec![(200, json!({ "balance": balance, "held": held })); 3]).await;
+        let found = result.steps().last().map_or("", |step| step.actual.as_str());
+        assert_eq!(if result.has_passed() { Ok(found) } else { Err(found) }, actual);
+    }
+}
+
 #[test]
 fn code_in_sms_is_masked_and_other_numbers_are_not() {
     assert_eq!(super::handset::masked("验证码482913，18912345678，26.00元"), "验证码******，18912345678，26.00元");

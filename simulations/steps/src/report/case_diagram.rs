@@ -38,6 +38,7 @@ pub(super) fn names(party: &Party) -> (String, String) {
         Party::Upp => ("统一支付平台", "UPP"),
         Party::Ismp => ("业务管理平台", "ISMP"),
         Party::Bank => ("银行", "Bank"),
+        Party::RechargePlatform => ("充值平台", "Recharge"),
         Party::Smsc => ("短信中心", "SMSC"),
         Party::Isag => ("业务接入网关", "ISAG"),
         Party::Sp => ("商户", "SP"),

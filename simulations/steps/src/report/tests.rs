@@ -126,8 +126,8 @@ fn ledger_violation_is_a_failure_and_not_an_error() {
 #[test]
 fn fault_is_listed_between_its_step_and_the_next_in_one_millisecond() {
     let mut run = passed_run();
-    run.cases[1].steps =
-        [(6, "cut 51"), (7, "order o1")].map(|(n, text)| step(n, text, 1_120, StepStatus::Passed)).into();
+    let instant = |(line, text)| StepResult { duration_ms: 0, ..step(line, text, 1_120, StepStatus::Passed) };
+    run.cases[1].steps = [(6, "cut 51"), (7, "order o1")].map(instant).into();
     let text = step_lines(&run);
     assert!(["line 6", "fault begins", "line 7"].map(|part| text.find(part).unwrap()).is_sorted(), "{text}");
 }

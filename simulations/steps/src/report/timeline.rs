@@ -134,7 +134,10 @@ fn entries_of<'a>(case: &'a CaseResult, faults: &[FaultPeriod], window: &Range<u
 fn is_about_fault(entry: &Entry<'_>) -> bool {
     match entry {
         Entry::Step(step) => {
-            matches!(step.text.split_whitespace().next(), Some("cut" | "crash" | "pause" | "outage" | "heal"))
+            matches!(
+                step.text.split_whitespace().next(),
+                Some("cut" | "crash" | "pause" | "outage" | "heal" | "release")
+            )
         }
         Entry::Fault { .. } => true,
     }

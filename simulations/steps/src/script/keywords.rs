@@ -1,6 +1,7 @@
 //! The keywords of the step language, with their arguments. `docs/reference/steps.md` describes them.
 
 use mpss_core::staff::built_in::{SP_USER, USERS};
+use mpss_domain::accounting::days::DayStatus;
 use mpss_domain::accounts::withdrawal::WithdrawalStatus;
 use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::products::{Application, ProductStatus};
@@ -61,6 +62,10 @@ pub(crate) enum Type {
     Duration,
     /// A whole number from 1.
     Count,
+    /// One or more whole numbers, separated by `|`.
+    Counts,
+    /// The name of a message, such as `payment` or `payment.response`.
+    Message,
     Text,
     /// Text with placeholders such as `{o1}`.
     Template,
@@ -99,7 +104,7 @@ pub(crate) struct Usage {
 impl Usage {
     /// Returns all keys.
     pub(crate) fn keys(&self) -> impl Iterator<Item = Key> {
-        let within = (self.class != Class::Control).then_some(("within", Type::Duration));
+        let within = (self.class != Class::Control).then_some(WITHIN);
         self.required.iter().chain(self.optional).copied().chain(within)
     }
 }
@@ -118,11 +123,13 @@ const BOOKED: Type = Type::Name(&[Kind::Order, Kind::UppOrder, Kind::Award, Kind
 const ACCOUNT: Key = ("account", Type::OneOf(account_kinds));
 const AMOUNT: Key = ("amount", Type::Amount);
 const ATTEMPTS: Key = ("attempts", Type::Count);
+const AT: Key = ("at", Type::Message);
 const BUYER: Key = ("buyer", SUBSCRIBER);
 const BY: Key = ("by", Type::OneOf(users));
 const CODE: Key = ("code", Type::OneOf(wrong));
 const DAILY: Key = ("daily", Type::Amount);
 const FOR: Key = ("for", Type::Duration);
+const FROM: Key = ("from", Type::Province);
 const HOME: Key = ("in", Type::Home);
 const KIND: Key = ("kind", Type::OneOf(account_kinds));
 const OF_PRODUCT: Key = ("product", PRODUCT);
@@ -131,7 +138,11 @@ const PAYER: Key = ("payer", SUBSCRIBER);
 const PER_PAYMENT: Key = ("per_payment", Type::Amount);
 const QUANTITY: Key = ("quantity", Type::Count);
 const REPLY: Key = ("reply", Type::OneOf(yes_or_no));
+const SKIP: Key = ("skip", Type::Count);
+const TIMES: Key = ("times", Type::Count);
 const TITLE: Key = ("title", Type::Text);
+const TO: Key = ("to", Type::Province);
+const WITHIN: Key = ("within", Type::Duration);
 
 /// The codes of the SOAP faults of Parlay X Payment.
 pub(crate) const ISAG_FAULTS: [&str; 11] = [
@@ -237,11 +248,23 @@ keywords! {
 
     Control "at" [Type::Duration] [] [];
     Control "later" [Type::Duration] [] [];
-    Control "cut" [Type::Province] [] [FOR];
-    Control "crash" [Type::Node] [] [FOR];
-    Control "pause" [Type::Node] [] [FOR];
-    Control "outage" [Type::OneOf(partners)] [] [FOR];
+    Control "close-day" [] [] [("after", Type::Duration), WITHIN];
+    Assertion "see-day" [] [("status", Type::AnyOf(day_statuses))] [];
+    Control "cut" [Type::Province] [] [FOR, AT, FROM, TO, SKIP];
+    Control "crash" [Type::Node] [] [FOR, AT, FROM, TO, SKIP];
+    Control "pause" [Type::Node] [] [FOR, AT, FROM, TO, SKIP];
+    Control "outage" [Type::OneOf(partners)] [] [FOR, AT, FROM, TO, SKIP];
     Control "heal" [] [] [];
+
+    Control "hold" [Type::Message] [] [FROM, TO, SKIP, TIMES, FOR];
+    Control "drop" [Type::Message] [] [FROM, TO, SKIP, TIMES, FOR];
+    Control "duplicate" [Type::Message] [] [FROM, TO, SKIP, TIMES, ("copy", Type::OneOf(held))];
+    Control "release" [Type::Message] [] [WITHIN];
+    Control "await" [Type::Message] [] [FROM, TO, WITHIN];
+    Control "together" [] [] [];
+    Assertion "either" [] [] [];
+    Control "or" [] [] [];
+    Control "end" [] [] [("accepted", Type::Counts)];
 }
 
 fn account_kinds() -> Vec<&'static str> {
@@ -275,6 +298,15 @@ fn connections() -> Vec<&'static str> {
     vec!["direct", "isag"]
 }
 
+fn day_statuses() -> Vec<&'static str> {
+    use DayStatus as S;
+    [S::Open, S::Cut, S::Checked, S::Netted, S::Certified].map(S::name).to_vec()
+}
+
+fn held() -> Vec<&'static str> {
+    vec!["held"]
+}
+
 fn debit_modes() -> Vec<&'static str> {
     vec![REAL_TIME, "pre_freeze"]
 }
@@ -288,7 +320,7 @@ fn order_statuses() -> Vec<&'static str> {
 }
 
 fn partners() -> Vec<&'static str> {
-    vec!["bank", "ismp", "smsc", "upp"]
+    vec!["bank", "ismp", "recharge", "smsc", "upp"]
 }
 
 fn payment_statuses() -> Vec<&'static str> {

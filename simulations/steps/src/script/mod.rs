@@ -14,8 +14,9 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use crate::result::{CaseKind, Title};
-use crate::test_bed::Partner;
+use crate::test_bed::{Fault, Partner};
 
+mod blocks;
 mod keywords;
 mod parser;
 pub(crate) mod step;
@@ -127,6 +128,7 @@ impl Script {
         }
         parser.end_case();
         if !parser.mistakes.is_empty() {
+            parser.mistakes.sort_by_key(|mistake| mistake.line);
             return Err(Mistakes(parser.mistakes));
         }
         let mut cases = parser.cases;
@@ -184,8 +186,7 @@ impl Script {
     /// Returns the lines of the steps that send a request or use a phone.
     #[must_use]
     pub fn lines(&self) -> Vec<usize> {
-        let sends = |step: &&Step| !matches!(step.usage.class, Class::Assertion | Class::Control);
-        self.steps().filter(sends).map(|step| step.line).collect()
+        self.steps().filter(|step| step.is_action()).map(|step| step.line).collect()
     }
 
     /// Returns `true` if its steps move money at `partner`. Every script uses the SMSC.
@@ -215,6 +216,18 @@ impl Script {
     /// Returns `true` if a step injects a fault.
     #[must_use]
     pub fn has_faults(&self) -> bool {
-        self.steps().any(|step| matches!(step.keyword(), "cut" | "crash" | "pause" | "outage"))
+        self.steps()
+            .any(|step| step.fault().is_some() || step.awaited_message().is_some() || step.keyword() == "outage")
+    }
+
+    /// Returns the faults of nodes that its steps start, with their lines.
+    pub fn node_faults(&self) -> impl Iterator<Item = (usize, Fault)> {
+        self.steps().filter_map(|step| Some((step.line, step.fault()?)))
+    }
+
+    /// Returns the line of the first step that closes a day.
+    #[must_use]
+    pub fn day_close(&self) -> Option<usize> {
+        self.steps().find(|step| step.keyword() == "close-day").map(|step| step.line)
     }
 }

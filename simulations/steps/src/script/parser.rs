@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use mpss_domain::{LedgerAccount, ProvinceId, RailName, Refusal};
 use mpss_http::ErrorCode;
 
+use super::blocks::{self, Block};
 use super::keywords::{Class, ISAG_FAULTS, KEYWORDS, Kind, Type};
 use super::step::{self, Outcome, Step};
 use super::{Case, Mistake, Topology};
+use crate::interception::{MessageKind, MessageName};
 use crate::result::{CaseKind, Title};
 use crate::test_bed::NodeTarget;
 
@@ -41,6 +43,10 @@ pub(super) struct Parser<'a> {
     line: usize,
     /// The number of the last `case` line, until a line with another keyword follows it.
     empty_case: Option<usize>,
+    block: Option<Block>,
+    /// The messages that a step holds, until a step releases them.
+    held: BTreeSet<String>,
+    has_closed_day: bool,
     pub(super) cases: Vec<Case>,
     pub(super) mistakes: Vec<Mistake>,
 }
@@ -55,6 +61,9 @@ impl<'a> Parser<'a> {
             comments: Vec::new(),
             line: 0,
             empty_case: None,
+            block: None,
+            held: BTreeSet::new(),
+            has_closed_day: false,
             cases: vec![Case { kind: CaseKind::SetUp, title, steps: Vec::new() }],
             mistakes: Vec::new(),
         }
@@ -100,7 +109,7 @@ impl<'a> Parser<'a> {
         let text = code.to_owned();
         let arguments = Vec::new();
         let values = BTreeMap::new();
-        let mut step = Step { line, text, comment, usage, arguments, values, expected };
+        let mut step = Step { line, text, comment, usage, arguments, values, expected, alternatives: Vec::new() };
         for word in &words[..arrow.unwrap_or(words.len())] {
             match word.split_once('=').filter(|_| !word.starts_with('"')) {
                 Some((key, value)) => {
@@ -113,12 +122,19 @@ impl<'a> Parser<'a> {
         }
         self.check_syntax(&step);
         self.check_rules(&step);
-        self.define(&step);
-        self.cases.last_mut().expect("the set-up is always there").steps.push(step);
+        self.check_race(&step);
+        let defined = self.define(&step);
+        match blocks::place(&mut self.block, step, defined) {
+            Ok(step) => self.cases.last_mut().expect("the set-up is always there").steps.extend(step),
+            Err(reason) => self.report(reason),
+        }
     }
 
     /// Ends the current case. A case without steps is a mistake, because the run would pass without it.
     pub(super) fn end_case(&mut self) {
+        if let Some(block) = self.block.take() {
+            self.mistakes.push(Mistake { line: block.line(), reason: "this block has no end; add one".to_owned() });
+        }
         if let Some(line) = self.empty_case.take() {
             self.mistakes.push(Mistake { line, reason: "this case has no steps; add some or remove it".to_owned() });
         }
@@ -205,6 +221,11 @@ impl<'a> Parser<'a> {
             }
             Type::Duration => require(step::duration(value).is_some(), "write a duration such as 500ms, 12s, 5m or 2h"),
             Type::Count => require(value.parse::<u32>().is_ok_and(|count| count > 0), "write a whole number from 1"),
+            Type::Counts => require(
+                value.split('|').all(|count| count.parse::<u32>().is_ok_and(|number| number.to_string() == count)),
+                "write a whole number, or several such as 1|2",
+            ),
+            Type::Message => value.parse::<MessageName>().map(drop),
             Type::Text => require(!value.is_empty(), "the text is empty"),
             Type::Template => {
                 require(!value.is_empty(), "the text is empty")?;
@@ -250,6 +271,9 @@ impl<'a> Parser<'a> {
             None => Err(format!("no earlier step defines {name}")),
             Some(symbol) if !symbol.exists => {
                 Err(format!("{name} does not exist, because line {} does not expect success", symbol.line))
+            }
+            Some(symbol) if self.block.as_ref().is_some_and(|block| block.is_pending(name)) => {
+                Err(format!("the request of line {} may still run; use {name} after end", symbol.line))
             }
             Some(symbol) => Ok(symbol),
         }
@@ -340,8 +364,45 @@ impl<'a> Parser<'a> {
         self.report(reason);
     }
 
-    /// Records what a step defines. It does so even if the step has a mistake, which is then reported only once.
-    fn define(&mut self, step: &Step) {
+    /// Checks a step that names a message or a day against the earlier steps.
+    fn check_race(&mut self, step: &Step) {
+        let name = step.name();
+        let waits = matches!(step.keyword(), "await" | "release");
+        let message = if waits { name.parse::<MessageName>().ok() } else { step.awaited_message() };
+        let narrows = ["from", "to", "skip"].iter().any(|key| step.get(key).is_some());
+        let reason = match (step.keyword(), message) {
+            ("cut" | "crash" | "pause" | "outage", _) if narrows && step.get("at").is_none() => {
+                "from=, to= and skip= select the message of at=; add at=".to_owned()
+            }
+            ("duplicate", Some(message)) if message.is_response => {
+                format!("only a request can be duplicated; write duplicate {}", message.kind.name())
+            }
+            ("release", Some(_)) if !self.held.remove(name) => format!("no earlier step holds {name}; add hold {name}"),
+            ("see-day", _) if !self.has_closed_day => "see-day needs an earlier close-day".to_owned(),
+            (_, Some(message)) => {
+                if step.keyword() == "hold" || step.get("copy").is_some() {
+                    self.held.insert(name.to_owned());
+                }
+                if step.get("to").is_some() && !message.kind.is_to_province() {
+                    format!("{} goes to a partner; remove to=", message.kind.name())
+                } else if step.get("from").is_some() && message.kind == MessageKind::Request {
+                    "a request of a step comes from no province; remove from=".to_owned()
+                } else {
+                    return;
+                }
+            }
+            (keyword, _) => {
+                self.has_closed_day |= keyword == "close-day";
+                return;
+            }
+        };
+        self.report(reason);
+    }
+
+    /// Records what a step defines. It does so even if the step has a mistake, which is then reported only once. Returns
+    /// a new name whose value comes with the response.
+    fn define(&mut self, step: &Step) -> Option<String> {
+        let mut defined = None;
         let (name, may_succeed) = (step.name(), step.expected.contains(&Outcome::Accepted));
         if let Some(&(Type::New(kind) | Type::NewOrKnown(kind))) = step.usage.arguments.first()
             && self.symbols.get(name).is_none_or(|symbol| !symbol.exists)
@@ -352,6 +413,7 @@ impl<'a> Parser<'a> {
             let exists = may_succeed || matches!(kind, Kind::Subscriber | Kind::Order | Kind::UppOrder);
             let symbol = Symbol { kind, line: step.line, exists, is_behind_isag, accounts: BTreeSet::new() };
             self.symbols.insert(name.to_owned(), symbol);
+            defined = (kind != Kind::UppOrder).then(|| name.to_owned());
         }
         if step.get("via") == Some("isag") {
             self.isag_provinces.insert(step.value("in").to_owned());
@@ -360,11 +422,12 @@ impl<'a> Parser<'a> {
             "open" => step.get("kind").unwrap_or("virtual"),
             "bind" => "card",
             "confirm-card" => "bank",
-            _ => return,
+            _ => return defined,
         };
         if let Some(symbol) = self.symbols.get_mut(name).filter(|_| may_succeed) {
             symbol.accounts.insert(account.to_owned());
         }
+        defined
     }
 }
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use mpss_domain::{Money, ProvinceId};
 
-use super::keywords::Usage;
-use crate::test_bed::NodeTarget;
+use super::keywords::{Class, Usage};
+use crate::interception::MessageName;
+use crate::test_bed::{Fault, NodeTarget};
 
 /// The outcome of a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,6 +42,8 @@ pub(crate) struct Step {
     pub(crate) values: BTreeMap<String, String>,
     /// The acceptable outcomes of its request.
     pub(crate) expected: Vec<Outcome>,
+    /// The assertions of each outcome of `either`.
+    pub(crate) alternatives: Vec<Vec<Step>>,
 }
 
 impl Step {
@@ -77,6 +80,27 @@ impl Step {
 
     pub(crate) fn province(&self, key: &str) -> Option<ProvinceId> {
         self.get(key)?.parse().ok()
+    }
+
+    /// Returns `true` if it sends a request or uses a phone.
+    pub(crate) const fn is_action(&self) -> bool {
+        !matches!(self.usage.class, Class::Assertion | Class::Control)
+    }
+
+    /// Returns the message at which its fault begins, if it is a fault that waits for one.
+    pub(crate) fn awaited_message(&self) -> Option<MessageName> {
+        let is_rule = matches!(self.keyword(), "hold" | "drop" | "duplicate");
+        if is_rule { Some(self.name()) } else { self.get("at") }?.parse().ok()
+    }
+
+    /// Returns the fault of nodes that it starts.
+    pub(crate) fn fault(&self) -> Option<Fault> {
+        match self.keyword() {
+            "cut" => self.name().parse().ok().map(Fault::Cut),
+            "crash" => node(self.name()).map(Fault::Crash),
+            "pause" => node(self.name()).map(Fault::Pause),
+            _ => None,
+        }
     }
 }
 

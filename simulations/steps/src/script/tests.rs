@@ -54,6 +54,16 @@ fn mistake_is_reported_once_with_its_remedy() {
         ("at 61s", "after workload.seconds = 60"),
         ("crash 44-4", "use replica 1 to 3"),
         ("crash leader:11", "use one of: 00, 44, 51"),
+        ("hold debit", "use one of: request, forwarded, payment,"),
+        ("release payment", "no earlier step holds payment"),
+        ("duplicate payment.response", "write duplicate payment"),
+        ("drop bank-payment to=51", "goes to a partner"),
+        ("drop request from=44", "comes from no province"),
+        ("crash leader:44 skip=1", "add at="),
+        ("see-day status=cut", "needs an earlier close-day"),
+        ("together\nreverse o1", "this block has no end"),
+        ("end", "has no together or either"),
+        ("or", "belongs between either and end"),
         ("case happy \"a\" \"b\"", "write case normal or case failure"),
         ("case failure \"a\" \"b\"\n# reverse o1", "this case has no steps"),
         ("case normal \"a\" \"b\"\ncase failure \"a\" \"b\"\nreverse o1", "this case has no steps"),
@@ -61,6 +71,35 @@ fn mistake_is_reported_once_with_its_remedy() {
         let Mistakes(mistakes) = parse(line).expect_err(line);
         let [mistake] = &mistakes[..] else { panic!("{line}: {mistakes:#?}") };
         assert!(mistake.line == 5 && mistake.reason.contains(reason), "{line}: {mistake}");
+    }
+}
+
+#[test]
+fn mistake_in_a_block_is_reported_at_its_line() {
+    let charge = "admit gate in=44 via=isag\nupload song sp=gate price=1.00\ntogether\n\
+                  isag-charge o2 buyer=alice product=song reply=yes\norder o3 buyer=alice product=song\nend";
+    for (steps, start) in [
+        (
+            "together\norder o2 buyer=alice product=tea\nreverse o2\nend",
+            "line 7: reverse o2: the request of line 6 may",
+        ),
+        ("together\nreverse o1\neither\nend", "line 7: either is inside the block of line 5"),
+        ("together\nlater 1s\nend", "line 7: the block starts no request"),
+        ("together\nreverse o1\nend accepted=one", "line 7: accepted=one: write a whole number"),
+        ("either\nsee-order o1 status=paid\nend", "line 7: either needs two or more outcomes"),
+        ("either\nreverse o1\nsee-cdrs o1\nor\nsee-cdrs o1\nend", "line 6: an outcome consists of assertions"),
+        (charge, "line 9: its order cannot be told from that of line 8"),
+    ] {
+        let mistakes = parse(steps).expect_err(steps).to_string();
+        assert!(mistakes.starts_with(start) && mistakes.lines().count() == 1, "{steps}: {mistakes}");
+    }
+    parse("together\nupp-pay u1 payer=alice amount=1.00\nupp-reverse u1\nend accepted=1|2").expect("valid");
+}
+
+#[test]
+fn reference_has_every_message() {
+    for kind in crate::MessageKind::ALL {
+        assert!(REFERENCE.contains(&format!("`{}`", kind.name())), "docs/reference/steps.md lacks {}", kind.name());
     }
 }
 
@@ -114,7 +153,7 @@ fn every_flow_is_valid_and_both_its_cases_end_with_checks() {
 
 #[test]
 fn reference_has_every_keyword_key_and_value() {
-    let keywords = REFERENCE.split_once("## Keywords").and_then(|(_, rest)| rest.split_once("## Values"));
+    let keywords = REFERENCE.split_once("## Keywords").and_then(|(_, rest)| rest.split_once("## Messages"));
     let rows = keywords.expect("two sections").0.lines().filter_map(|line| line.strip_prefix("| `")?.split_once('`'));
     let documented: Vec<&str> = rows.map(|(synopsis, _)| synopsis).collect();
     assert_eq!(documented.len(), KEYWORDS.len());

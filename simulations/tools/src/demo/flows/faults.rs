@@ -1,21 +1,21 @@
-//! The faults that the steps of a scenario inject into real nodes and their simulators.
+//! The faults that the steps of a scenario inject into real nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::{Cluster, Node};
-use mpss_partners::faults::{FaultInjector, FaultProfile};
 use mpss_runtime::Clock;
-use mpss_steps::{Fault, FaultPeriod, NodeTarget, Partner};
+use mpss_steps::{Fault, FaultPeriod, Mistake, Mistakes, NodeTarget, Script};
 use parking_lot::Mutex;
+
+const NO_PAUSE: &str = "the demo cannot pause a node; use crash, or run the scenario with mpss-sim";
 
 /// The component that a fault has stopped.
 #[derive(Clone)]
 enum Target {
     Province(ProvinceId),
     Node(Arc<Node>),
-    Partner(Vec<Arc<FaultInjector>>),
 }
 
 /// The faults of one run. Cheap to clone.
@@ -36,7 +36,6 @@ impl Faults {
         match &target {
             Target::Province(province) => self.cluster.taps.cut_off.lock().extend([*province]),
             Target::Node(node) => node.kill(),
-            Target::Partner(injectors) => set_dead(injectors, true),
         }
         let mut started = self.started.lock();
         let (faults, index) = (self.clone(), started.len());
@@ -76,7 +75,6 @@ impl Faults {
         };
         match target {
             Target::Province(province) => self.cluster.taps.cut_off.lock().retain(|other| *other != province),
-            Target::Partner(injectors) => set_dead(&injectors, false),
             Target::Node(node) => {
                 if let Err(failure) = Box::pin(self.cluster.start_node(&node)).await {
                     self.started.lock()[index].0.to_ms = None;
@@ -88,11 +86,9 @@ impl Faults {
     }
 
     fn target_of(&self, fault: Fault) -> Result<(String, Target), String> {
-        let rails = self.cluster.simulators.rails.as_ref();
-        let outage = |name: &str, injectors| Ok((format!("outage of the {name}"), Target::Partner(injectors)));
-        match (fault, rails) {
-            (Fault::Cut(province), _) => Ok((format!("cut {province}"), Target::Province(province))),
-            (Fault::Crash(target), _) => {
+        match fault {
+            Fault::Cut(province) => Ok((format!("cut {province}"), Target::Province(province))),
+            Fault::Crash(target) => {
                 let node = self.cluster.nodes().into_iter().find(|node| match target {
                     NodeTarget::Leader(province) => node.province_id() == province && node.leads(),
                     NodeTarget::Replica(province, number) => node.province_id() == province && node.number == number,
@@ -100,12 +96,7 @@ impl Faults {
                 let node = node.ok_or_else(|| format!("no node is {target} now"))?;
                 Ok((format!("crash {}", node.name()), Target::Node(node)))
             }
-            (Fault::Outage(Partner::Bank), Some(rails)) => outage("bank", vec![rails.bank.faults.clone()]),
-            (Fault::Outage(Partner::Ismp), Some(rails)) => outage("ISMP", vec![rails.ismp.faults.clone()]),
-            (Fault::Outage(Partner::Upp), Some(rails)) => {
-                outage("UPP", vec![rails.upp.faults.clone(), rails.upp.accounts.faults.clone()])
-            }
-            _ => Err("the demo cannot inject this fault; run the scenario with mpss-sim".to_owned()),
+            Fault::Pause(_) => Err(NO_PAUSE.to_owned()),
         }
     }
 
@@ -114,8 +105,9 @@ impl Faults {
     }
 }
 
-fn set_dead(injectors: &[Arc<FaultInjector>], dead: bool) {
-    for injector in injectors {
-        injector.set_profile(FaultProfile { dead, ..FaultProfile::default() });
-    }
+/// Checks that real nodes can have all faults of `script`.
+pub(super) fn check(script: Script) -> Result<Script, Mistakes> {
+    let pauses = script.node_faults().filter(|(_, fault)| matches!(fault, Fault::Pause(_)));
+    let mistakes: Vec<Mistake> = pauses.map(|(line, _)| Mistake { line, reason: NO_PAUSE.to_owned() }).collect();
+    if mistakes.is_empty() { Ok(script) } else { Err(Mistakes(mistakes)) }
 }

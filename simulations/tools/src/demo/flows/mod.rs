@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use mpss_harness::launcher::{Ledgers, Plan};
 use mpss_steps::report::{self, Report, junit};
-use mpss_steps::{CaseKind, FLOWS, Mistakes, RunResult, Script, StepStatus, Title, flow};
+use mpss_steps::{CaseKind, FLOWS, Interceptor, Mistakes, RunResult, Script, StepStatus, Title, flow};
 
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{DemoArguments, Failure, Paint, Printer, pad};
@@ -35,7 +35,7 @@ pub(super) fn select(name: &str) -> Result<Vec<Script>, Failure> {
     }
     match std::fs::read_to_string(name) {
         // The path is never the number of a flow, so an edited copy cannot pass for the original.
-        Ok(file) => Ok(vec![Script::from_scenario(&file).map_err(invalid)?.with_name(name)]),
+        Ok(file) => Ok(vec![Script::from_scenario(&file).and_then(faults::check).map_err(invalid)?.with_name(name)]),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             let list: String = FLOWS.iter().map(|flow| format!("\n  {:<6} {}", flow.number, flow.title_en)).collect();
             Err(Failure::usage(format!(
@@ -75,13 +75,14 @@ async fn run_and_report(
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     let (started, started_at_ms) = (Instant::now(), jiff::Timestamp::now().as_millisecond());
-    let plan = Plan { starts_at: arguments.starts_at, ..FlowNation::plan(scripts, REPLICAS, dir)? };
+    let interceptor = Interceptor::default();
+    let plan = Plan { starts_at: arguments.starts_at, ..FlowNation::plan(scripts, REPLICAS, dir, &interceptor)? };
     let plan = arguments.set.iter().fold(plan, Plan::set);
     let provinces: Vec<_> = plan.provinces.iter().map(|(province, _)| province.to_string()).collect();
     let provinces = provinces.join(", ");
     printer.heading(format!("MPSS: provinces {provinces}, {REPLICAS} nodes each, with production settings"));
     let cluster = Box::pin(start_with_bar(dir, plan, printer)).await?;
-    let nation = Box::pin(FlowNation::open(cluster, scripts)).await?;
+    let nation = Box::pin(FlowNation::open(cluster, scripts, interceptor)).await?;
     printer.line(format!("  ready in {} ms\n", started.elapsed().as_millis()));
 
     let mut runs = Vec::new();

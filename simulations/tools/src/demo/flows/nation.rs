@@ -2,14 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use mpss_client::{endpoints, yuan};
 use mpss_domain::{EffectId, Msisdn, ProvinceId};
-use mpss_harness::launcher::{Cluster, Ledgers, Plan, Runner};
+use mpss_harness::launcher::{Adapter, Cluster, Ledgers, Plan, Runner};
 use mpss_routing::{Subscribers, national_plan, subscribers_of};
-use mpss_steps::{IsagLogin, RunResult, Script, Sp};
+use mpss_steps::{Interceptor, IsagLogin, RunResult, Script, Sp};
 use parking_lot::Mutex;
 
 use super::test_bed::DemoTestBed;
@@ -27,6 +28,7 @@ pub(crate) struct FlowNation {
     pub(crate) cluster: DemoCluster,
     /// The SP behind the ISAG in each province that needs one.
     pub(super) isag_sps: BTreeMap<ProvinceId, Sp>,
+    pub(super) interceptor: Interceptor,
     unused_numbers: Mutex<BTreeMap<ProvinceId, Subscribers>>,
     runs: AtomicU64,
     /// The clearing differences after the last flow; see [`differences`].
@@ -34,11 +36,20 @@ pub(crate) struct FlowNation {
 }
 
 impl FlowNation {
-    /// Returns the plan of a nation in `dir` that can run `scripts`.
-    pub(crate) fn plan(scripts: &[Script], replicas: u64, dir: &Path) -> Result<Plan, Failure> {
+    /// Returns the plan of a nation in `dir` that can run `scripts`. Its nodes send through `interceptor`.
+    pub(crate) fn plan(
+        scripts: &[Script],
+        replicas: u64,
+        dir: &Path,
+        interceptor: &Interceptor,
+    ) -> Result<Plan, Failure> {
         let provinces: BTreeSet<_> = scripts.iter().flat_map(Script::provinces).copied().collect();
         let plan = Plan::new(Runner::Threads, &Vec::from_iter(provinces), replicas).shared_machine();
-        let plan = production(Plan { is_recorded: true, ..plan }, dir)?.set(format!("sp.webhook_key = {:?}", pepper()));
+        let interceptor = interceptor.clone();
+        let adapter =
+            Some(Adapter(Arc::new(move |external, province, env| interceptor.install(external, province, env))));
+        let plan = production(Plan { is_recorded: true, adapter, ..plan }, dir)?
+            .set(format!("sp.webhook_key = {:?}", pepper()));
         // An SMS that a crashed leader has left unanswered delays later ones for twice this time, which must fit in a step.
         let plan = plan.set("smpp.receipt_wait_ms = 3000");
         // Steps poll faster than a subscriber may, and wait for national products.
@@ -46,7 +57,11 @@ impl FlowNation {
     }
 
     /// Creates the staff users, and the SPs behind the ISAG that `scripts` need, in a cluster of [`FlowNation::plan`].
-    pub(crate) async fn open(mut cluster: DemoCluster, scripts: &[Script]) -> Result<Self, Failure> {
+    pub(crate) async fn open(
+        mut cluster: DemoCluster,
+        scripts: &[Script],
+        interceptor: Interceptor,
+    ) -> Result<Self, Failure> {
         cluster.provision().await?;
         let provinces: BTreeSet<_> = scripts.iter().flat_map(Script::isag_provinces).collect();
         let admissions = provinces.iter().map(|province| Box::pin(admit_isag_sp(&cluster, *province)));
@@ -56,6 +71,7 @@ impl FlowNation {
         Ok(Self {
             isag_sps: provinces.into_iter().zip(sps).collect(),
             unused_numbers: Mutex::new(homes.map(|home| (home, subscribers_of(&plan, home))).collect()),
+            interceptor,
             runs: AtomicU64::new(0),
             differences: Mutex::default(),
             cluster,

@@ -25,8 +25,8 @@ use mpss_secrets::message_signature::Signature;
 use mpss_secrets::shared_key_signature::{signed_by_all, with_request_id};
 use mpss_server::development;
 use mpss_steps::{
-    ApiCall, Caller, ExternalAccount, Fault, FaultPeriod, Message, PartnerChange, Sp, SpBehaviour, TestBed, Timing,
-    UPP_OPENING_BALANCE, card_token, read_journal, sp_signing,
+    ApiCall, Caller, ExternalAccount, Fault, FaultPeriod, Interceptor, Message, PartnerChange, Sp, SpBehaviour,
+    TestBed, Timing, UPP_OPENING_BALANCE, card_token, read_journal, sp_signing,
 };
 use parking_lot::Mutex;
 use serde_json::json;
@@ -244,6 +244,14 @@ impl TestBed for DemoTestBed<'_> {
 
     fn heal(&self) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(self.faults.end_all())
+    }
+
+    fn interceptor(&self) -> Interceptor {
+        self.nation.interceptor.clone()
+    }
+
+    fn advance_clocks(&self, time: LogTime) -> Result<(), String> {
+        self.cluster.clocks.advance(None, time).map_err(|failure| failure.message)
     }
 
     fn journal(&self, province: ProvinceId, since: LogTime) -> BoxFuture<'_, Option<Vec<JournalRecord>>> {

@@ -89,9 +89,10 @@ impl FlowRunner {
         self.starts += 1;
         let (scripts, dir) = (select("all")?, self.dir.join(format!("flows-{}", self.starts)));
         // One node per province, because the demo's twelve share this machine.
-        let plan = FlowNation::plan(&scripts, 1, &dir)?;
+        let interceptor = mpss_steps::Interceptor::default();
+        let plan = FlowNation::plan(&scripts, 1, &dir, &interceptor)?;
         let cluster = Box::pin(DemoCluster::start(&dir, plan, |_, _| {})).await?;
-        Box::pin(FlowNation::open(cluster, &scripts)).await
+        Box::pin(FlowNation::open(cluster, &scripts, interceptor)).await
     }
 }
 
