@@ -38,12 +38,22 @@ impl RunResult {
         self.steps().find(|step| step.status == StepStatus::Failed)
     }
 
-    /// Returns `true` if every step and the check of the ledgers passed, and there is no error.
+    /// Returns `true` if nothing failed and no step was skipped.
     #[must_use]
     pub fn has_passed(&self) -> bool {
-        self.error.is_none()
-            && self.ledger_violation.is_none()
-            && self.steps().all(|step| step.status == StepStatus::Passed)
+        !self.has_failed() && self.count(StepStatus::Skipped) == 0
+    }
+
+    /// Returns `true` if a step or the check of the ledgers failed, or there is an error.
+    #[must_use]
+    pub fn has_failed(&self) -> bool {
+        self.error.is_some() || self.ledger_violation.is_some() || self.failed_step().is_some()
+    }
+
+    /// Returns the number of steps with this status.
+    #[must_use]
+    pub fn count(&self, status: StepStatus) -> usize {
+        self.steps().filter(|step| step.status == status).count()
     }
 }
 
@@ -94,7 +104,9 @@ pub enum StepStatus {
     Passed,
     /// The result was not as expected.
     Failed,
-    /// An earlier step failed.
+    /// The step was not performed, because the state that it prepares existed.
+    Given,
+    /// The step was not performed, because the test bed cannot perform it or an earlier step failed.
     #[default]
     Skipped,
 }
@@ -116,8 +128,21 @@ pub struct StepResult {
     pub status: StepStatus,
     /// The expected result, such as `refused insufficient_funds` or `balance=15.00`; empty if the step has none.
     pub expected: String,
-    /// The actual result, such as `accepted, status paying`; may be empty.
+    /// The actual result, such as `accepted, status paying`, or the reason why the step was not performed; may be empty.
     pub actual: String,
+}
+
+/// The start of the reason for skipping a step that depends on a skipped one. The line and its reason follow.
+pub(crate) const DEPENDS_ON: &str = "depends on line ";
+
+impl StepResult {
+    /// Returns the reason why this step, or the one that it depends on, cannot be performed.
+    #[must_use]
+    pub fn skip_cause(&self) -> Option<&str> {
+        let inherited = self.actual.strip_prefix(DEPENDS_ON).and_then(|rest| rest.split_once(": "));
+        let cause = inherited.map_or(self.actual.as_str(), |(_, cause)| cause);
+        (self.status == StepStatus::Skipped && !cause.is_empty()).then_some(cause)
+    }
 }
 
 impl std::fmt::Display for StepResult {

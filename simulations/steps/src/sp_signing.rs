@@ -25,6 +25,16 @@ pub fn key_request(sp: &str) -> Request {
 /// # Panics
 /// Panics if a header of `call` is invalid.
 pub fn sign(call: &mut PeerCall, host: &str, sp: &str, signature: &Signature) {
+    let key = SignKey::new(ALGORITHM, &secret_of(sp).to_be_bytes()).expect("16 bytes are a valid secret");
+    sign_with(call, host, &Signer { key_id: format!("{sp}/{KEY_ID}"), key }, signature);
+}
+
+/// Like [`sign`], with the key of `signer`. The key of [`key_request`] follows from the SP's id, so it must never be
+/// registered in a deployed nation.
+///
+/// # Panics
+/// Panics if a header of `call` is invalid.
+pub fn sign_with(call: &mut PeerCall, host: &str, signer: &Signer, signature: &Signature) {
     call.headers.push(("host".to_owned(), host.to_owned()));
     call.headers.push((CONTENT_DIGEST.to_owned(), content_digest(&call.body)));
     let mut headers = HeaderMap::new();
@@ -39,9 +49,8 @@ pub fn sign(call: &mut PeerCall, host: &str, sp: &str, signature: &Signature) {
         query: None,
         headers: &headers,
     };
-    let key = SignKey::new(ALGORITHM, &secret_of(sp).to_be_bytes()).expect("16 bytes are a valid secret");
     let covered = ["@method", "@target-uri", "content-type", CONTENT_DIGEST, "idempotency-key"];
-    let signed = Signer { key_id: format!("{sp}/{KEY_ID}"), key }.sign(&message, &covered, signature);
+    let signed = signer.sign(&message, &covered, signature);
     for (name, value) in &signed {
         call.headers.push((name.to_string(), value.to_str().expect("signatures are ASCII").to_owned()));
     }

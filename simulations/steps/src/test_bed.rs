@@ -6,10 +6,13 @@ use std::time::Duration;
 use mpss_client::Request;
 use mpss_core::accounting::journal;
 use mpss_core::context::Context;
+use mpss_domain::orders::OrderEvent;
+use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
 use mpss_routing::PeerReply;
 use mpss_runtime::{BoxFuture, Clock};
 
+use crate::books::{Books, Names};
 use crate::interception::Interceptor;
 use crate::result::{FaultPeriod, Message, Party};
 
@@ -28,7 +31,17 @@ pub trait TestBed: Send + Sync {
     /// 16 ASCII letters, digits and `-`.
     fn run_id(&self) -> String;
 
-    /// Returns a number of `home` that has never had an account.
+    /// Returns the payment password of every subscriber.
+    fn password(&self) -> &str {
+        "482913"
+    }
+
+    /// Returns `true` once the tester has asked the run to stop. The remaining steps are then skipped.
+    fn is_interrupted(&self) -> bool {
+        false
+    }
+
+    /// Returns a number of `home` that has no account, apart from those that are [given](crate::Treatment::Given).
     fn new_number(&self, home: ProvinceId) -> Result<Msisdn, String>;
 
     /// Returns the webhook URL of a new simulated SP that accepts orders. `name` is unique on this test bed and consists
@@ -77,6 +90,37 @@ pub trait TestBed: Send + Sync {
     /// Returns the journal of `province` from the log time `since` on, as its leader has it. Returns `None` if it cannot
     /// be read now. Earlier records may be included. See [`read_journal`].
     fn journal(&self, province: ProvinceId, since: LogTime) -> BoxFuture<'_, Option<Vec<JournalRecord>>>;
+
+    /// Returns the postings and CDRs of `province` that concern `names`, from the log time `since` on.
+    fn books<'a>(
+        &'a self,
+        province: ProvinceId,
+        since: LogTime,
+        names: &'a Names,
+    ) -> BoxFuture<'a, Result<Books, String>> {
+        Box::pin(async move {
+            let records = self.journal(province, since).await;
+            let records = records.ok_or_else(|| format!("the journal of province {province} cannot be read"))?;
+            Ok(Books::of_journal(province, &records, names))
+        })
+    }
+
+    /// Makes all CDRs that `province` has written so far appear in [`TestBed::books`].
+    fn flush_cdrs(&self, _province: ProvinceId) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// Returns the ids of the orders that `province` has taken from the buyer since the log time `since`, newest first.
+    /// Other orders may be included. The list is empty if it cannot be read now.
+    fn orders(&self, province: ProvinceId, _buyer: Msisdn, since: LogTime) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            let created = |record: &JournalRecord| match &record.body {
+                JournalBody::OrderMoved { order, event: OrderEvent::Created } => Some(order.to_string()),
+                _ => None,
+            };
+            self.journal(province, since).await.unwrap_or_default().iter().rev().filter_map(created).collect()
+        })
+    }
 
     /// Is called before each step, with the number of its line.
     fn before_step(&self, _line: usize) {}

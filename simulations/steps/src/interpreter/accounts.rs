@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::client::Actual;
 use super::handset::{as_entered, verification_code};
-use super::{Interpreter, Subscriber, password};
+use super::{Interpreter, Subscriber};
 use crate::script::REAL_TIME;
 use crate::script::step::{self, Outcome, Step};
 use crate::test_bed::{Caller, ExternalAccount, PartnerChange, card_token};
@@ -26,7 +26,7 @@ impl Interpreter<'_> {
         let request: Request = endpoints::open_account(&OpenAccountRequest {
             daily_limit: step.get("daily").map(Into::into),
             per_payment_limit: step.get("per_payment").map(Into::into),
-            ..OpenAccountRequest::new(&number, kind, password(step))
+            ..OpenAccountRequest::new(&number, kind, self.password(step))
         })
         .header("authorization", format!("Bearer {}", CHANNEL.token))
         .cast();
@@ -62,7 +62,7 @@ impl Interpreter<'_> {
     pub(super) async fn confirm_card(&mut self, step: &Step) -> Result<Actual, String> {
         let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
         let code = self.code_of(step, msisdn, verification_code).await?;
-        let request = endpoints::confirm_binding(&msisdn.to_string(), &as_entered(step, &code), password(step));
+        let request = endpoints::confirm_binding(&msisdn.to_string(), &as_entered(step, &code), self.password(step));
         let actual = self.send(step, home, Caller::Subscriber(msisdn), request).await;
         self.note_account(step, &actual);
         Ok(actual)
@@ -74,7 +74,7 @@ impl Interpreter<'_> {
             let request = endpoints::top_up_in_cash(self.account(step.name(), Some("virtual"))?, step.value("amount"));
             return Ok(self.send(step, home, Caller::Staff, request).await);
         }
-        let (account, password) = (self.account(step.name(), step.get("kind"))?, password(step));
+        let (account, password) = (self.account(step.name(), step.get("kind"))?, self.password(step));
         let request: Request = match step.keyword() {
             "freeze" => {
                 let until = step.duration("for").map(|lasts| self.time_in(lasts));
@@ -133,7 +133,7 @@ impl Interpreter<'_> {
         let &Subscriber { msisdn, home, .. } = self.subscriber(step.value("payer"));
         let payee = self.subscriber(step.value("payee")).msisdn.to_string();
         let request: Request =
-            endpoints::make_transfer(&msisdn.to_string(), &payee, step.value("amount"), password(step)).cast();
+            endpoints::make_transfer(&msisdn.to_string(), &payee, step.value("amount"), self.password(step)).cast();
         let mut attempt = 1;
         loop {
             let keyed = request.clone().with_key(self.key(step, attempt));
@@ -181,15 +181,29 @@ impl Interpreter<'_> {
         found.map(|(_, id)| id.as_str()).ok_or_else(|| format!("{name} has no such account"))
     }
 
+    /// Takes an existing account for the one that `open` or `confirm-card` would open.
+    pub(super) async fn adopt_account(&mut self, step: &Step, id: &str) -> Result<(), String> {
+        self.subscriber_or_new(step)?;
+        let kind = if step.keyword() == "open" { step.get("kind").unwrap_or("virtual") } else { "bank" };
+        if kind == "communication" {
+            self.note_balance(step, ExternalAccount::Line).await?;
+        }
+        self.add_account(step, kind, id);
+        Ok(())
+    }
+
+    fn add_account(&mut self, step: &Step, kind: &str, id: &str) {
+        self.names.insert(id.to_owned(), step.name().to_owned());
+        self.subscriber_mut(step.name()).accounts.push((kind.to_owned(), id.to_owned()));
+    }
+
     fn note_account(&mut self, step: &Step, actual: &Actual) {
         if actual.is_accepted() {
-            let (kind, id) = (actual.text("kind").to_owned(), actual.text("account_id").to_owned());
-            self.names.insert(id.clone(), step.name().to_owned());
-            self.subscriber_mut(step.name()).accounts.push((kind, id));
+            self.add_account(step, actual.text("kind"), actual.text("account_id"));
         }
     }
 
-    async fn note_balance(&mut self, step: &Step, account: ExternalAccount) -> Result<(), String> {
+    pub(super) async fn note_balance(&mut self, step: &Step, account: ExternalAccount) -> Result<(), String> {
         let msisdn = self.subscriber(step.name()).msisdn;
         let balance = self.bed.external_balance(account, msisdn).await?;
         self.subscriber_mut(step.name()).first_balances.entry(account).or_insert(balance);

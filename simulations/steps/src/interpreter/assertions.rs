@@ -160,8 +160,7 @@ impl Interpreter<'_> {
         let province = step.province("in").expect("validated");
         let fen = step::amount(step.value("amount")).expect("validated").as_fen();
         let wanted = [(step.value("debit").to_owned(), fen), (step.value("credit").to_owned(), -fen)];
-        let records = self.journal(province).await?;
-        let postings = records.iter().filter_map(|record| self.posting(province, record));
+        let postings = self.books(province).await?.postings.into_iter().map(|(_, posting)| posting);
         let postings: Vec<_> = postings.filter(|posting| posting.subject == step.name()).collect();
         let matching: Vec<_> =
             postings.iter().filter(|posting| wanted.iter().all(|line| posting.lines.contains(line))).collect();
@@ -177,8 +176,8 @@ impl Interpreter<'_> {
         let homes: BTreeSet<ProvinceId> = self.subscribers.values().map(|subscriber| subscriber.home).collect();
         let (mut totals, mut accounts) = (BTreeMap::<String, i64>::new(), BTreeSet::<String>::new());
         for home in homes {
-            let records = self.journal(home).await?;
-            for cdr in records.iter().filter_map(|record| self.cdr(home, record)) {
+            self.bed.flush_cdrs(home).await?;
+            for cdr in self.books(home).await?.cdrs {
                 if cdr.subject == step.name() {
                     *totals.entry(cdr.kind).or_default() += cdr.amount_fen;
                     accounts.insert(cdr.account);

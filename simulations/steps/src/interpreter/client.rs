@@ -5,19 +5,18 @@ use std::time::Duration;
 
 use mpss_client::{Request, Response};
 use mpss_domain::{ProvinceId, Refusal};
-use mpss_runtime::Clock;
 use serde_json::Value;
 
 use super::Interpreter;
 use crate::script::step::{Outcome, Step};
-use crate::test_bed::{ApiCall, Caller};
+use crate::test_bed::{ApiCall, Caller, TestBed};
 
 /// The results of a payment that failed only because a province or a partner did not respond in time.
 const TIMEOUTS: [Refusal; 3] = [Refusal::AlreadyReversed, Refusal::Unresolved, Refusal::RailUnavailable];
 
 /// The time until which something is attempted.
 pub(super) struct Deadline<'a> {
-    clock: &'a dyn Clock,
+    bed: &'a dyn TestBed,
     until: Duration,
     pause: Duration,
 }
@@ -25,10 +24,10 @@ pub(super) struct Deadline<'a> {
 impl Deadline<'_> {
     /// Pauses before the next attempt. Returns `false` if there is no time for one.
     pub(super) async fn pause(&self) -> bool {
-        if self.clock.monotonic() >= self.until {
+        if self.bed.clock().monotonic() >= self.until || self.bed.is_interrupted() {
             return false;
         }
-        self.clock.sleep(self.pause).await;
+        self.bed.clock().sleep(self.pause).await;
         true
     }
 }
@@ -115,7 +114,7 @@ impl<'a> Interpreter<'a> {
 
     pub(super) fn deadline_in(&self, timeout: Duration) -> Deadline<'a> {
         let bed = self.bed;
-        Deadline { clock: bed.clock(), until: bed.clock().monotonic() + timeout, pause: bed.timing().poll_interval }
+        Deadline { bed, until: bed.clock().monotonic() + timeout, pause: bed.timing().poll_interval }
     }
 
     /// Returns the idempotency key of request number `part` of a step.

@@ -9,7 +9,7 @@ use mpss_domain::{LogTime, Msisdn, ProvinceId};
 use serde_json::{Value, json};
 
 use super::client::Actual;
-use super::{Interpreter, PASSWORD, Subscriber, Verdict};
+use super::{Interpreter, Subscriber, Verdict};
 use crate::script::step::Step;
 use crate::test_bed::Caller;
 
@@ -117,7 +117,9 @@ impl Interpreter<'_> {
     pub(super) async fn order_by_phone(&mut self, step: &Step) -> Result<Actual, String> {
         let (buyer, product) = (self.subscriber(step.value("buyer")).clone(), self.object(step.value("product"))?);
         let (code, price) = self.offers[step.value("product")].clone();
-        let (by_sms, text) = (step.get("channel") == Some("sms"), format!("DG {code} {price} {PASSWORD}"));
+        let password = self.bed.password();
+        let by_sms = step.get("channel") == Some("sms");
+        let text = format!("DG {code} {price} {password}");
         let mut attempt = 1;
         loop {
             let id = if by_sms {
@@ -129,7 +131,7 @@ impl Interpreter<'_> {
                 }
             } else {
                 // Chinese, the purchase menu, the product, the default account and the password.
-                let keys = format!("1 5 {code} 9 {PASSWORD}");
+                let keys = format!("1 5 {code} 9 {password}");
                 self.dial(step, &buyer, attempt * PARTS_PER_CALL, &keys, ORDER_ACCEPTED).await?;
                 self.find_order(step, &product).await?
             };

@@ -5,8 +5,6 @@ use std::time::Duration;
 use futures::future::{Either, select};
 use mpss_client::Request;
 use mpss_domain::LogTime;
-use mpss_domain::orders::OrderEvent;
-use mpss_domain::state::journal::JournalBody;
 use mpss_partners::isag::{IsagCall, IsagOutcome};
 use mpss_partners::sms::code_in;
 
@@ -103,12 +101,10 @@ impl Interpreter<'_> {
 
     /// Returns the id of the newest unnamed order for `product`. `chargeAmount`, an SMS and a call return no id.
     pub(super) async fn find_order(&self, step: &Step, product: &Object) -> Result<String, String> {
+        let buyer = self.subscriber(step.value("buyer")).msisdn;
         let deadline = self.deadline(step);
         loop {
-            let records = self.bed.journal(product.province, self.since).await.unwrap_or_default();
-            for record in records.iter().rev() {
-                let JournalBody::OrderMoved { order, event: OrderEvent::Created } = &record.body else { continue };
-                let id = order.to_string();
+            for id in self.bed.orders(product.province, buyer, self.since).await {
                 if !self.names.contains_key(&id)
                     && let Ok(order) = self.read_order(&id).await
                     && order.product.product_id.as_str() == product.id
@@ -117,7 +113,7 @@ impl Interpreter<'_> {
                 }
             }
             if !deadline.pause().await {
-                return Err("the journal has no order for this request".to_owned());
+                return Err("the province has no order for this request".to_owned());
             }
         }
     }

@@ -10,7 +10,7 @@ use mpss_domain::{BusinessDay, LogTime, Money, Msisdn, ProvinceId};
 
 use crate::interception::{Interceptor, MessageName, RuleId};
 use crate::script::step::{self, Step};
-use crate::script::{Class, PASSWORD_PLACEHOLDER, Script};
+use crate::script::{Class, Given, PASSWORD_PLACEHOLDER, Script};
 use crate::test_bed::{ExternalAccount, PartnerChange, Sp, SpBehaviour, TestBed};
 
 mod accounts;
@@ -28,12 +28,10 @@ mod tests;
 
 use client::Actual;
 use runner::Background;
-pub use runner::run;
+pub use runner::{INTERRUPTED, run, unperformed};
 
-/// The payment password of every subscriber.
-const PASSWORD: &str = "482913";
-/// A password that no subscriber has.
-const WRONG_PASSWORD: &str = "739164";
+/// Two passwords, of which a subscriber has at most one.
+const WRONG_PASSWORDS: [&str; 2] = ["739164", "739165"];
 /// The time by which the log time of a province may be behind the test bed's clock, in ms.
 const CLOCK_SKEW_MS: u64 = 60_000;
 
@@ -88,8 +86,7 @@ struct Interpreter<'a> {
     codes: BTreeMap<String, String>,
     /// All SMS codes that have been read.
     read_codes: BTreeSet<String>,
-    /// The number of the next journal position to report, by province.
-    reported: BTreeMap<ProvinceId, u64>,
+    reported: BTreeMap<ProvinceId, books::Unreported>,
     /// The rules that hold messages until `release`.
     holds: Vec<(MessageName, RuleId)>,
     /// The day of the last `close-day`.
@@ -117,11 +114,6 @@ fn expectation(step: &Step) -> String {
         }
         (Class::Control, _) => step.get("accepted").map(|counts| format!("accepted={counts}")).unwrap_or_default(),
     }
-}
-
-/// Returns the payment password that a step enters.
-fn password(step: &Step) -> &'static str {
-    if step.get("password").is_some() { WRONG_PASSWORD } else { PASSWORD }
 }
 
 fn behaviour(word: &str) -> SpBehaviour {
@@ -166,6 +158,29 @@ impl<'a> Interpreter<'a> {
     /// Returns the monotonic time of the test bed, in ms.
     fn now_ms(&self) -> u64 {
         u64::try_from(self.bed.clock().monotonic().as_millis()).unwrap_or(u64::MAX)
+    }
+
+    /// Gives the step's name to something that exists.
+    async fn adopt(&mut self, step: &Step, given: &Given) -> Result<(), String> {
+        match (given, step.keyword()) {
+            (Given::Sp(sp), _) => {
+                self.signing_sps.insert(sp.id.clone());
+                self.note_sp(step, sp.clone()).await
+            }
+            (Given::Account(id), _) => self.adopt_account(step, id).await,
+            (Given::State, "bind") => {
+                self.subscriber_or_new(step)?;
+                self.note_balance(step, ExternalAccount::Card).await
+            }
+            (Given::State, "travel") => self.control(step).await,
+            (Given::State, _) => Ok(()),
+        }
+    }
+
+    /// Returns the payment password that a step enters.
+    fn password(&self, step: &Step) -> &'a str {
+        let right = self.bed.password();
+        if step.get("password").is_some() { WRONG_PASSWORDS[usize::from(right == WRONG_PASSWORDS[0])] } else { right }
     }
 
     async fn execute(&mut self, step: &Step) -> Verdict {
@@ -303,7 +318,7 @@ impl<'a> Interpreter<'a> {
         for name in step::placeholders(template) {
             let value = match self.subscribers.get(name) {
                 Some(subscriber) => subscriber.msisdn.to_string(),
-                None if name == PASSWORD_PLACEHOLDER => PASSWORD.to_owned(),
+                None if name == PASSWORD_PLACEHOLDER => self.bed.password().to_owned(),
                 None => match self.offers.get(name) {
                     Some((code, _)) => code.clone(),
                     None => self.object(name)?.id,

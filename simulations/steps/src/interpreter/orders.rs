@@ -10,7 +10,7 @@ use serde_json::json;
 use super::client::Actual;
 use super::handset::as_entered;
 use super::products::REASON;
-use super::{Interpreter, Object, Subscriber, password, province_of};
+use super::{Interpreter, Object, Subscriber, province_of};
 use crate::script::step::{self, Outcome, Step};
 use crate::sp_signing;
 use crate::test_bed::{ApiCall, Caller, PartnerChange, UppOperation, UppOperationKind};
@@ -38,7 +38,7 @@ impl Interpreter<'_> {
             quantity: step.count("quantity").unwrap_or(1),
             account_kind: step.get("account").map(Into::into),
             price: self.offers.get(step.value("product")).map(|(_, price)| price.as_str().into()),
-            ..PlaceOrderRequest::new(&number, &product.id, password(step))
+            ..PlaceOrderRequest::new(&number, &product.id, self.password(step))
         })
         .cast();
         let mut attempt = 1;
@@ -168,7 +168,7 @@ impl Interpreter<'_> {
                     account_kind: step.get("account").map(Into::into),
                     amount_fen: amount.as_fen(),
                     title: step.get("title").unwrap_or(step.name()).into(),
-                    payment_password: password(step).into(),
+                    payment_password: self.password(step).into(),
                 });
                 (UppOperationKind::Pay(amount), request)
             }

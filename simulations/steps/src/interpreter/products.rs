@@ -31,13 +31,19 @@ impl Interpreter<'_> {
             (Sp { id: actual.text("sp_id").to_owned(), name, isag: None }, actual)
         };
         if actual.is_accepted() {
-            if let Some(word) = step.get("behaviour") {
-                self.bed.change_partner(PartnerChange::Sp(sp.clone(), behaviour(word))).await?;
-            }
-            self.define(step, &sp.id, step.name());
-            self.sps.insert(step.name().to_owned(), sp);
+            self.note_sp(step, sp).await?;
         }
         Ok(actual)
+    }
+
+    /// Gives the step's name to an admitted SP, and sets its behaviour.
+    pub(super) async fn note_sp(&mut self, step: &Step, sp: Sp) -> Result<(), String> {
+        if let Some(word) = step.get("behaviour") {
+            self.bed.change_partner(PartnerChange::Sp(sp.clone(), behaviour(word))).await?;
+        }
+        self.define(step, &sp.id, step.name());
+        self.sps.insert(step.name().to_owned(), sp);
+        Ok(())
     }
 
     pub(super) async fn upload(&mut self, step: &Step) -> Result<Actual, String> {

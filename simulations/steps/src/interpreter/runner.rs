@@ -12,9 +12,12 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::{Interpreter, Verdict, expectation, handset};
 use crate::result::{CaseResult, RunResult, StepResult, StepStatus};
-use crate::script::Script;
 use crate::script::step::Step;
+use crate::script::{Script, Treatment};
 use crate::test_bed::TestBed;
+
+/// The reason for skipping the steps after [`TestBed::is_interrupted`].
+pub const INTERRUPTED: &str = "the run was interrupted";
 
 /// Runs tasks beside the steps. The tasks borrow the test bed, so they end with the script.
 #[derive(Clone)]
@@ -66,6 +69,17 @@ pub async fn run(bed: &dyn TestBed, script: &Script) -> RunResult {
     .await
 }
 
+/// Returns the result of a script whose steps are all skipped, for this reason. It may be empty.
+#[must_use]
+pub fn unperformed(script: &Script, reason: &str) -> RunResult {
+    let row = |step: &Step| StepResult { actual: reason.to_owned(), ..unrun_row(step) };
+    let cases = script.cases.iter().map(|case| {
+        let steps = case.steps.iter().map(row).collect();
+        CaseResult { kind: case.kind, title: case.title.clone(), steps, ..CaseResult::default() }
+    });
+    RunResult { name: script.name.clone(), title: script.title.clone(), cases: cases.collect(), ..RunResult::default() }
+}
+
 impl<'a> Runner<'a> {
     async fn run(mut self, script: &'a Script) -> RunResult {
         let bed = self.interpreter.bed;
@@ -114,6 +128,15 @@ impl<'a> Runner<'a> {
         let step = &steps[0];
         self.interpreter.bed.before_step(step.line);
         self.row(step).start_ms = self.interpreter.now_ms();
+        match &step.treatment {
+            Treatment::Skip(reason) => return reason.clone_into(&mut self.row(step).actual),
+            _ if self.interpreter.bed.is_interrupted() => return INTERRUPTED.clone_into(&mut self.row(step).actual),
+            Treatment::Given(given, text) => {
+                let verdict = self.interpreter.adopt(step, given).await.map(|()| text.clone());
+                return self.conclude(step, verdict, self.interpreter.now_ms());
+            }
+            Treatment::Perform => {}
+        }
         if self.started.is_none() && (step.is_action() || matches!(step.keyword(), "together" | "close-day")) {
             self.interpreter.interceptor.mark(step.line);
         }
@@ -148,10 +171,18 @@ impl<'a> Runner<'a> {
     }
 
     fn conclude(&mut self, step: &Step, verdict: Verdict, end_ms: u64) {
+        // An interrupted step has not waited for its result.
+        if verdict.is_err() && self.interpreter.bed.is_interrupted() {
+            return INTERRUPTED.clone_into(&mut self.row(step).actual);
+        }
         self.has_failed |= verdict.is_err();
         let row = self.row(step);
         row.duration_ms = end_ms - row.start_ms;
-        row.status = if verdict.is_ok() { StepStatus::Passed } else { StepStatus::Failed };
+        row.status = match (&verdict, &step.treatment) {
+            (Err(_), _) => StepStatus::Failed,
+            (Ok(_), Treatment::Given(..)) => StepStatus::Given,
+            (Ok(_), _) => StepStatus::Passed,
+        };
         let (Ok(actual) | Err(actual)) = verdict;
         row.actual = if matches!(step.keyword(), "sms" | "see-sms") { handset::masked(&actual) } else { actual };
     }

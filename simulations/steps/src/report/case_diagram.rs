@@ -95,6 +95,9 @@ fn banner(entry: &Entry<'_>) -> Event {
         Entry::Step(step) if step.status == StepStatus::Failed => {
             Event::Banner(Banner::Failed, format!("✕ {} · {}", step.line, step.text))
         }
+        Entry::Step(step) if step.status == StepStatus::Given => {
+            Event::Banner(Banner::Passed, format!("= {} · {}", step.line, step.text))
+        }
         Entry::Step(step) => Event::Banner(Banner::Passed, format!("✓ {} · {}", step.line, step.text)),
         Entry::Fault { chinese, english } => Event::Banner(Banner::Fault, format!("▲ {chinese} {english}")),
     }

@@ -20,14 +20,31 @@ pub(super) struct Verdict {
 pub(super) const PASSED: Verdict = Verdict { class: "passed", sign: "✓", chinese: "通过", english: "passed" };
 pub(super) const FAILED: Verdict = Verdict { class: "violated", sign: "✕", chinese: "失败", english: "failed" };
 pub(super) const NOT_RUN: Verdict = Verdict { class: "skipped", sign: "–", chinese: "未执行", english: "not run" };
+pub(super) const INCOMPLETE: Verdict =
+    Verdict { class: "inconclusive", sign: "!", chinese: "未完成", english: "incomplete" };
+const GIVEN: Verdict = Verdict { class: "skipped", sign: "=", chinese: "已具备", english: "given" };
+const SKIPPED: Verdict = Verdict { class: "inconclusive", sign: "–", chinese: "跳过", english: "skipped" };
 const FAULT: Verdict = Verdict { class: "fault", sign: "▲", chinese: "故障", english: "fault" };
 
 impl Verdict {
-    pub(super) const fn of(status: StepStatus) -> Self {
-        match status {
+    fn of_step(step: &StepResult) -> Self {
+        match step.status {
             StepStatus::Passed => PASSED,
             StepStatus::Failed => FAILED,
+            StepStatus::Given => GIVEN,
+            StepStatus::Skipped if step.skip_cause().is_some() => SKIPPED,
             StepStatus::Skipped => NOT_RUN,
+        }
+    }
+
+    /// Returns the result of a case, a flow or a whole report.
+    pub(super) fn of_steps<'a>(steps: impl IntoIterator<Item = &'a StepResult>) -> Self {
+        let statuses: Vec<_> = steps.into_iter().map(|step| step.status).collect();
+        match [StepStatus::Failed, StepStatus::Skipped, StepStatus::Passed].map(|status| statuses.contains(&status)) {
+            [true, _, _] => FAILED,
+            [_, true, true] => INCOMPLETE,
+            [_, true, false] => NOT_RUN,
+            [_, false, _] => PASSED,
         }
     }
 }
@@ -115,18 +132,22 @@ pub fn rendered(page: &impl Template) -> String {
 fn case_view<'a>(timeline: &'a Timeline<'_>, provinces: &[&str], is_only: bool) -> CaseView<'a> {
     let (case, status) = (timeline.case, timeline.status());
     let mut rows: Vec<StepRow<'a>> = timeline.entries.iter().map(|(at_ms, entry)| entry_row(*at_ms, entry)).collect();
-    rows.extend(timeline.skipped().into_iter().map(step_row));
+    for step in timeline.skipped() {
+        let next = rows.iter().position(|row| row.line.parse().is_ok_and(|line: usize| line > step.line));
+        rows.insert(next.unwrap_or(rows.len()), step_row(step));
+    }
+    let verdict = Verdict::of_steps(&case.steps);
     let messages = drawn_messages(case);
     let passed = case.steps.iter().filter(|step| step.status == StepStatus::Passed).count();
     let is_set_up = case.kind == CaseKind::SetUp;
     CaseView {
-        verdict: Verdict::of(status),
+        verdict,
         kind_zh: timeline.kind.0,
         kind_en: timeline.kind.1,
         title_zh: if is_set_up { "" } else { case.title.zh.as_str() },
         title_en: if is_set_up { "" } else { case.title.en.as_str() },
         summary: format!("{passed} / {} 步 steps · {}", case.steps.len(), numbers::length(duration_ms(&case.steps))),
-        is_open: is_only || status == StepStatus::Failed || (status == StepStatus::Passed && !is_set_up),
+        is_open: is_only || status == StepStatus::Failed || (verdict != NOT_RUN && !is_set_up),
         rows,
         diagram: if messages.is_empty() { String::new() } else { diagram(timeline, provinces).to_html() },
         messages: messages.into_iter().map(|message| message_row(message, timeline.origin_ms)).collect(),
@@ -157,7 +178,7 @@ fn entry_row<'a>(at_ms: u64, entry: &Entry<'a>) -> StepRow<'a> {
 /// Returns the row of a step, without its times.
 fn step_row(step: &StepResult) -> StepRow<'_> {
     StepRow {
-        verdict: Verdict::of(step.status),
+        verdict: Verdict::of_step(step),
         at: String::new(),
         fault: String::new(),
         line: step.line.to_string(),

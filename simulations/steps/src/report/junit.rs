@@ -1,11 +1,13 @@
 //! JUnit XML, as Jenkins and GitLab read it.
 
+use std::collections::BTreeSet;
+
 use mpss_diagrams::numbers;
 use mpss_diagrams::svg::escape;
 
 use super::text::case_lines;
 use super::timeline::{duration_ms, timelines};
-use crate::result::{RunResult, StepStatus};
+use crate::result::{RunResult, StepResult, StepStatus};
 
 /// A `<testsuite>`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -39,8 +41,8 @@ pub enum Outcome {
     Failure(String),
     /// The test itself failed.
     Error(String),
-    /// The test did not run.
-    Skipped,
+    /// The test did not run, or not all of it. The reason may be empty.
+    Skipped(String),
 }
 
 impl Suite {
@@ -53,7 +55,10 @@ impl Suite {
             let steps = &timeline.case.steps;
             let outcome = match steps.iter().find(|step| step.status == StepStatus::Failed) {
                 Some(step) => Outcome::Failure(step.to_string()),
-                None if timeline.status() == StepStatus::Skipped => Outcome::Skipped,
+                None if timeline.status() == StepStatus::Skipped => {
+                    let causes: BTreeSet<_> = steps.iter().filter_map(StepResult::skip_cause).collect();
+                    Outcome::Skipped(Vec::from_iter(causes).join("; "))
+                }
                 None => Outcome::Passed,
             };
             let name = format!("{}. {}", index + 1, timeline.name());
@@ -103,7 +108,7 @@ fn totals(suites: &[Suite]) -> String {
             Outcome::Passed => {}
             Outcome::Failure(_) => failures += 1,
             Outcome::Error(_) => errors += 1,
-            Outcome::Skipped => skipped += 1,
+            Outcome::Skipped(_) => skipped += 1,
         }
     }
     let time = numbers::clock(total_ms);
@@ -120,7 +125,8 @@ fn test_case(class: &str, case: &Case) -> String {
         Outcome::Passed => String::new(),
         Outcome::Failure(text) => problem("failure", text),
         Outcome::Error(text) => problem("error", text),
-        Outcome::Skipped => "<skipped/>".to_owned(),
+        Outcome::Skipped(reason) if reason.is_empty() => "<skipped/>".to_owned(),
+        Outcome::Skipped(reason) => format!("<skipped message=\"{}\"/>", escape(reason)),
     };
     if !case.output.is_empty() {
         content.push_str(&format!("<system-out>{}</system-out>", escape(&case.output)));

@@ -19,7 +19,7 @@ mod timeline;
 mod tests;
 
 pub use cases::{cases, rendered};
-pub use pages::{Report, flow_page, page};
+pub use pages::{Report, SkipCause, flow_page, page, skip_causes};
 pub use text::step_lines;
 
 /// The style sheet of all reports.

@@ -6,7 +6,7 @@ use mpss_diagrams::numbers;
 use super::cases::{FAILED, NOT_RUN, PASSED, Verdict, cases, rendered};
 use super::timeline::{duration_ms, timelines};
 use crate::flows::FLOWS;
-use crate::result::{CaseKind, RunResult, StepStatus, Title};
+use crate::result::{CaseKind, RunResult, StepResult, StepStatus, Title};
 
 /// The codes of all provinces. The position of a code selects its colour, which is thus the same in every report.
 const PROVINCES: &str =
@@ -43,6 +43,7 @@ struct ReportPage<'a> {
     started_at: String,
     /// Chinese label, English label and figure.
     tiles: Vec<(&'static str, &'static str, String)>,
+    skip_causes: Vec<SkipCause<'a>>,
     flows: Vec<FlowView>,
 }
 
@@ -80,14 +81,45 @@ pub fn page(report: &Report<'_>) -> String {
     let passed = count(PASSED);
     let total = flows.len();
     let specified = FLOWS.len();
-    let verdict = match (count(FAILED), passed) {
+    let verdict = match (count(FAILED), total) {
         (0, 0) => NOT_RUN,
-        (0, _) => PASSED,
+        (0, _) => Verdict::of_steps(report.runs.iter().flat_map(RunResult::steps)),
         _ => FAILED,
     };
+    let skip_causes = skip_causes(report.runs);
     let tiles = tiles(report, &flows, passed);
     let started_at = numbers::wall_clock(report.started_at_ms);
-    rendered(&ReportPage { report, verdict, passed, total, covered, specified, started_at, tiles, flows })
+    rendered(&ReportPage { report, verdict, passed, total, covered, specified, started_at, tiles, skip_causes, flows })
+}
+
+/// A reason why steps could not be performed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SkipCause<'a> {
+    /// The reason.
+    pub reason: &'a str,
+    /// The number of steps, including those that depend on them.
+    pub steps: usize,
+    /// The names of their flows.
+    pub flows: Vec<&'a str>,
+}
+
+/// Groups the steps that could not be performed by their reason, in the order of first occurrence.
+#[must_use]
+pub fn skip_causes(runs: &[RunResult]) -> Vec<SkipCause<'_>> {
+    let mut causes = Vec::<SkipCause<'_>>::new();
+    for run in runs {
+        for reason in run.steps().filter_map(StepResult::skip_cause) {
+            match causes.iter_mut().find(|cause| cause.reason == reason) {
+                Some(cause) => {
+                    cause.steps += 1;
+                    cause.flows.push(&run.name);
+                    cause.flows.dedup();
+                }
+                None => causes.push(SkipCause { reason, steps: 1, flows: vec![&run.name] }),
+            }
+        }
+    }
+    causes
 }
 
 /// Renders one flow as a page with neither a script nor inline styles. `style_url` must serve [`STYLE`](super::STYLE),
@@ -104,12 +136,12 @@ fn flow_view(run: &RunResult) -> FlowView {
     let timelines = timelines(run);
     let verdicts = |kind: CaseKind| -> Vec<Verdict> {
         let of_kind = timelines.iter().filter(|timeline| timeline.case.kind == kind);
-        of_kind.map(|timeline| Verdict::of(timeline.status())).collect()
+        of_kind.map(|timeline| Verdict::of_steps(&timeline.case.steps)).collect()
     };
     FlowView {
         name: run.name.clone(),
         title: run.title.clone(),
-        verdict: if run.has_passed() { PASSED } else { FAILED },
+        verdict: if run.has_failed() { FAILED } else { Verdict::of_steps(run.steps()) },
         normal: verdicts(CaseKind::Normal),
         failure: verdicts(CaseKind::Failure),
         steps: format!("{} / {}", passed_steps(run), run.steps().count()),
@@ -120,7 +152,7 @@ fn flow_view(run: &RunResult) -> FlowView {
 }
 
 fn passed_steps(run: &RunResult) -> usize {
-    run.steps().filter(|step| step.status == StepStatus::Passed).count()
+    run.count(StepStatus::Passed)
 }
 
 fn tiles(report: &Report<'_>, flows: &[FlowView], passed: usize) -> Vec<(&'static str, &'static str, String)> {

@@ -250,3 +250,22 @@ fn junit_counts_failures_errors_and_skipped_cases() {
     assert_eq!(case.attribute("classname"), Some("mpss.6_5_2"));
     assert_eq!(case.attribute("name"), Some("2. normal case: Pays at home"));
 }
+
+#[test]
+fn step_that_cannot_be_performed_leaves_its_flow_incomplete_in_every_report() {
+    let mut run = passed_run();
+    run.cases[1].steps[0].status = StepStatus::Skipped;
+    run.cases[1].steps[0].actual = "depends on line 2: no <bank>".to_owned();
+    assert!(!run.has_passed() && !run.has_failed());
+    let html = report(&[passed_run(), run.clone()]);
+    let document = parsed(&html);
+    let header = document.descendants().find(|node| node.has_tag_name("header")).unwrap();
+    assert_eq!(header.attribute("class"), Some("inconclusive"));
+    let section = document.descendants().find(|node| node.attribute("id") == Some("skipped")).unwrap();
+    assert_eq!(texts(section, "td")[..2], ["1", "no <bank>"]);
+    let xml = junit::document(&[Suite::of(&run)]);
+    let document = parsed(&xml);
+    let skipped: Vec<_> = document.descendants().filter(|node| node.has_tag_name("skipped")).collect();
+    assert_eq!(skipped.iter().map(|node| node.attribute("message")).collect::<Vec<_>>(), [Some("no <bank>")]);
+    assert!(step_lines(&run).contains("line 6: order o1 (depends on line 2: no <bank>)"));
+}

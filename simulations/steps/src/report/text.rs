@@ -35,11 +35,19 @@ pub(super) fn case_lines(timeline: &Timeline<'_>) -> String {
             Entry::Step(step) if step.status == StepStatus::Failed => {
                 lines.push(line("FAILED", &at, &step.to_string()))
             }
+            Entry::Step(step) if step.status == StepStatus::Given => {
+                lines.push(line("given", &at, &format!("line {}: {} ({})", step.line, step.text, step.actual)));
+            }
             Entry::Step(step) => lines.push(line("passed", &at, &format!("line {}: {}", step.line, step.text))),
             Entry::Fault { english, .. } => lines.push(line("", &at, english)),
         }
     }
-    match timeline.skipped().as_slice() {
+    let (with_cause, after_failure): (Vec<_>, Vec<_>) =
+        timeline.skipped().into_iter().partition(|step| step.skip_cause().is_some());
+    for step in with_cause {
+        lines.push(line("skipped", "", &format!("line {}: {} ({})", step.line, step.text, step.actual)));
+    }
+    match after_failure.as_slice() {
         [] => {}
         [only] => lines.push(line("skipped", "", &format!("line {}", only.line))),
         [first, .., last] => lines.push(line("skipped", "", &format!("lines {} to {}", first.line, last.line))),

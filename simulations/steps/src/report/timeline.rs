@@ -31,11 +31,11 @@ pub(super) struct Timeline<'a> {
 }
 
 impl Timeline<'_> {
-    /// Returns `Failed` if a step failed, `Skipped` if no step ran, and otherwise `Passed`.
+    /// Returns `Failed` if a step failed, `Skipped` if a step was skipped, and otherwise `Passed`.
     pub(super) fn status(&self) -> StepStatus {
         if self.case.steps.iter().any(|step| step.status == StepStatus::Failed) {
             StepStatus::Failed
-        } else if period(&self.case.steps).is_none() {
+        } else if !self.skipped().is_empty() {
             StepStatus::Skipped
         } else {
             StepStatus::Passed

@@ -22,11 +22,13 @@ mod parser;
 pub(crate) mod step;
 #[cfg(test)]
 mod tests;
+mod treatment;
 
 pub(crate) use keywords::{Class, REAL_TIME};
 pub(crate) use parser::PASSWORD_PLACEHOLDER;
 use parser::Parser;
 use step::Step;
+pub use treatment::{Given, Treatment};
 
 /// The country that a script runs in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -161,13 +163,20 @@ impl Script {
         Ok(Self { name: scenario.name, title, ..script })
     }
 
+    /// Returns the name under which its result is reported.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
     /// Replaces the name under which its result is reported.
     #[must_use]
     pub fn with_name(self, name: &str) -> Self {
         Self { name: name.to_owned(), ..self }
     }
 
-    fn steps(&self) -> impl Iterator<Item = &Step> {
+    /// Returns all steps, in order.
+    pub fn steps(&self) -> impl Iterator<Item = &Step> {
         self.cases.iter().flat_map(|case| &case.steps)
     }
 

@@ -109,7 +109,9 @@ impl<'a> Parser<'a> {
         let text = code.to_owned();
         let arguments = Vec::new();
         let values = BTreeMap::new();
-        let mut step = Step { line, text, comment, usage, arguments, values, expected, alternatives: Vec::new() };
+        let alternatives = Vec::new();
+        let treatment = super::Treatment::Perform;
+        let mut step = Step { line, text, comment, usage, arguments, values, expected, alternatives, treatment };
         for word in &words[..arrow.unwrap_or(words.len())] {
             match word.split_once('=').filter(|_| !word.starts_with('"')) {
                 Some((key, value)) => {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use mpss_domain::{Money, ProvinceId};
 
+use super::Treatment;
 use super::keywords::{Class, Usage};
 use crate::interception::MessageName;
 use crate::test_bed::{Fault, NodeTarget};
@@ -32,10 +33,11 @@ impl fmt::Display for Outcome {
 
 /// A step. In a [`Script`](super::Script) it has all arguments and required keys, and all its values are valid.
 #[derive(Debug, Clone)]
-pub(crate) struct Step {
+pub struct Step {
     /// The number of its line in the file.
-    pub(crate) line: usize,
-    pub(crate) text: String,
+    pub line: usize,
+    /// The line, without its comment.
+    pub text: String,
     pub(crate) comment: String,
     pub(crate) usage: &'static Usage,
     pub(crate) arguments: Vec<String>,
@@ -44,29 +46,38 @@ pub(crate) struct Step {
     pub(crate) expected: Vec<Outcome>,
     /// The assertions of each outcome of `either`.
     pub(crate) alternatives: Vec<Vec<Step>>,
+    /// What the interpreter does with it.
+    pub treatment: Treatment,
 }
 
 impl Step {
-    pub(crate) const fn keyword(&self) -> &'static str {
+    /// Returns the keyword.
+    #[must_use]
+    pub const fn keyword(&self) -> &'static str {
         self.usage.keyword
     }
 
     /// Returns the first argument.
-    pub(crate) fn name(&self) -> &str {
+    #[must_use]
+    pub fn name(&self) -> &str {
         self.argument(0)
     }
 
     /// Returns an argument without a key; empty if there is none.
-    pub(crate) fn argument(&self, position: usize) -> &str {
+    #[must_use]
+    pub fn argument(&self, position: usize) -> &str {
         self.arguments.get(position).map_or("", String::as_str)
     }
 
-    pub(crate) fn get(&self, key: &str) -> Option<&str> {
+    /// Returns the value of a key.
+    #[must_use]
+    pub fn get(&self, key: &str) -> Option<&str> {
         self.values.get(key).map(String::as_str)
     }
 
     /// Returns the value of a required key.
-    pub(crate) fn value(&self, key: &str) -> &str {
+    #[must_use]
+    pub fn value(&self, key: &str) -> &str {
         self.get(key).unwrap_or_default()
     }
 
@@ -74,11 +85,15 @@ impl Step {
         self.get(key).and_then(duration)
     }
 
-    pub(crate) fn count(&self, key: &str) -> Option<u32> {
+    /// Returns the value of a key that is a whole number.
+    #[must_use]
+    pub fn count(&self, key: &str) -> Option<u32> {
         self.get(key)?.parse().ok()
     }
 
-    pub(crate) fn province(&self, key: &str) -> Option<ProvinceId> {
+    /// Returns the value of a key that is a province.
+    #[must_use]
+    pub fn province(&self, key: &str) -> Option<ProvinceId> {
         self.get(key)?.parse().ok()
     }
 
@@ -100,6 +115,43 @@ impl Step {
             "crash" => node(self.name()).map(Fault::Crash),
             "pause" => node(self.name()).map(Fault::Pause),
             _ => None,
+        }
+    }
+
+    /// Returns the value of a key that is an amount.
+    #[must_use]
+    pub fn amount(&self, key: &str) -> Option<Money> {
+        self.get(key).and_then(amount)
+    }
+
+    /// Returns `true` if the step allows its request to succeed.
+    #[must_use]
+    pub fn may_succeed(&self) -> bool {
+        self.expected.contains(&Outcome::Accepted)
+    }
+
+    /// Returns `true` if the step allows its request to be refused with this code.
+    #[must_use]
+    pub fn may_be_refused(&self, code: &str) -> bool {
+        self.expected.contains(&Outcome::Refused(code.to_owned()))
+    }
+
+    /// Raises the amount of a key, if the step has it. Its text does not change.
+    pub fn raise(&mut self, key: &str, by: Money) {
+        if let Some(amount) = self.amount(key) {
+            self.values.insert(key.to_owned(), (amount + by).to_string());
+        }
+    }
+
+    /// Raises the balance in the SMS or prompt that the step expects, as in `余额15.00元`. Its text does not change.
+    pub fn raise_quoted_balance(&mut self, by: Money) {
+        for text in self.arguments.iter_mut().chain(self.values.values_mut()) {
+            if let Some((before, rest)) = text.split_once("余额")
+                && let Some((balance, after)) = rest.split_once('元')
+                && let Some(balance) = amount(balance)
+            {
+                *text = format!("{before}余额{}元{after}", balance + by);
+            }
         }
     }
 }
