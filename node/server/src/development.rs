@@ -43,6 +43,12 @@ fn operation_of(method: &str, target: &str) -> Option<&'static Operation> {
     operations.iter().find(|operation| operation.method == if method == "HEAD" { "GET" } else { method })
 }
 
+/// Returns the permission that a request needs, or the first of several.
+#[must_use]
+pub fn permission_of(call: &PeerCall) -> Option<Permission> {
+    operation_of(&call.method, &call.path)?.permissions.first().copied()
+}
+
 /// Returns `true` if a subscriber needs a session for this request, to read or change their own data.
 #[must_use]
 pub fn accepts_subscriber_session(method: &str, target: &str) -> bool {

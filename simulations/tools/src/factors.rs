@@ -17,7 +17,7 @@ pub(crate) struct Factors {
     pub(crate) password: String,
     totp_secret: [u8; 20],
     /// The time step of the last code. A node accepts each code once.
-    last_step: u64,
+    pub(crate) last_step: u64,
 }
 
 impl Factors {
@@ -26,6 +26,12 @@ impl Factors {
         let mut totp_secret = [0_u8; 20];
         OsRandom.fill(&mut totp_secret);
         Self { password: draw::<20>(&OsRandom), totp_secret, last_step: 0 }
+    }
+
+    /// Returns the factors of an enrolled user; `None` unless `totp_key` is a [`Factors::totp_key`].
+    pub(crate) fn of(password: String, totp_key: &str) -> Option<Self> {
+        let secret = BASE32_NOPAD.decode(totp_key.replace(' ', "").to_ascii_uppercase().as_bytes()).ok()?;
+        Some(Self { password, totp_secret: secret.try_into().ok()?, last_step: 0 })
     }
 
     /// Returns the authenticator's secret in Base32, as an authenticator app takes it.

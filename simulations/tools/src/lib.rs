@@ -1,10 +1,11 @@
-//! The development tools of `mpss`: `demo`, `bench`, `sandbox` and `simulate`.
+//! The development tools of `mpss`: `demo`, `accept`, `bench`, `sandbox` and `simulate`.
 //! Each has a module of its name; [`run`] selects it.
 //!
 //! Start at `demo`, which shows how the others start nodes.
 //!
 //! This crate depends on the server, never the reverse. The deployed binary is built without it (`docs/BUILDING.md`).
 
+mod accept;
 mod bench;
 mod command_line;
 mod conformance;

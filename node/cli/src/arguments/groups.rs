@@ -5,7 +5,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 /// The heading of each group of users, with its commands. A build without the development tools lacks some.
 pub const COMMAND_GROUPS: [(&str, &[&str]); 6] = [
-    ("Evaluators and testers", &["demo", "bench", "simulate"]),
+    ("Evaluators and testers", &["demo", "accept", "bench", "simulate"]),
     ("Merchants' developers", &["sandbox"]),
     ("Operators of a province", &["init", "serve", "status", "config", "node", "ca", "secrets", "backup", "data"]),
     ("All staff", &["login", "approval", "api"]),

@@ -25,6 +25,7 @@ pub fn run() -> ExitCode {
     let mut printer = Printer::stdout();
     let done = match arguments.subcommand {
         Subcommand::Demo(arguments) => crate::demo::run(&arguments, &mut printer),
+        Subcommand::Accept(arguments) => crate::accept::run(&arguments, &mut printer),
         Subcommand::Bench(arguments) => crate::bench::run(&arguments, &mut printer),
         Subcommand::Sandbox(arguments) => match &arguments.test {
             Some(SandboxTest::Conformance(arguments)) => crate::conformance::run(arguments, &mut printer),

@@ -14,7 +14,7 @@ mod simulate;
 mod test_clock;
 
 pub(crate) use arguments::{
-    BenchArguments, BenchMeasurement, BenchTarget, Breakage, ConformanceArguments, DemoArguments, SandboxArguments,
-    TrialArguments, TrialStep,
+    AcceptArguments, BenchArguments, BenchMeasurement, BenchTarget, Breakage, ConformanceArguments, DemoArguments,
+    SandboxArguments, TrialArguments, TrialStep,
 };
 pub use dispatch::run;

@@ -20,7 +20,7 @@ mod company;
 mod compliance;
 pub(crate) mod control;
 mod day;
-mod flows;
+pub(crate) mod flows;
 mod live;
 mod office;
 pub(crate) mod payout_account;

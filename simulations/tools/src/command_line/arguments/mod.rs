@@ -9,9 +9,11 @@ use mpss_cli::notation::{msisdn, seconds};
 use mpss_cli::{EXIT_CODES, ServeArguments};
 use mpss_domain::LogTime;
 
+mod accept;
 mod bench;
 mod trial;
 
+pub(crate) use accept::AcceptArguments;
 pub(crate) use bench::{BenchArguments, BenchMeasurement, BenchTarget};
 pub(crate) use trial::{TrialArguments, TrialStep};
 
@@ -41,6 +43,13 @@ pub(super) enum Subcommand {
     /// Ctrl-C. With --once it runs a scripted day, prints each step and exits. With --flow it runs business flows of
     /// the specification and writes an acceptance report.
     Demo(DemoArguments),
+    /// Run the business flows against a deployed nation, and write an acceptance report
+    ///
+    /// The environment file names the nodes, the staff's credentials, and the test numbers and merchants; the run uses
+    /// no others. It first states how much money it moves, and returns what it can after each flow, also after a
+    /// failure or Ctrl-C. A step that it cannot perform is skipped with the reason, and its flow does not pass. Exits 1
+    /// if a step fails, the run is interrupted, or nothing beyond a set-up is performed.
+    Accept(AcceptArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
     /// Starts a province, its visitors' home province and the national platform, each as three child processes with

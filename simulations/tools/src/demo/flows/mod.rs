@@ -20,14 +20,22 @@ mod nation;
 mod test_bed;
 
 pub(super) use nation::FlowNation;
+pub(crate) use nation::differences;
+pub(crate) use test_bed::{recorded_messages, sp_behaviour};
 
 /// Number of nodes in each province.
 const REPLICAS: u64 = 3;
 /// Timeout for the replicas to agree after the last flow.
 const LEDGERS_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Returns the scripts that `--flow` names.
+/// Returns the scripts that `--flow` names, unless one has a fault that the demo cannot inject.
 pub(super) fn select(name: &str) -> Result<Vec<Script>, Failure> {
+    let checked = scripts(name)?.into_iter().map(faults::check).collect::<Result<_, _>>();
+    checked.map_err(|mistakes| Failure::usage(format!("--flow {name}:\n{mistakes}")))
+}
+
+/// Returns the scripts that `--flow` names.
+pub(crate) fn scripts(name: &str) -> Result<Vec<Script>, Failure> {
     let invalid = |mistakes: Mistakes| Failure::usage(format!("--flow {name}:\n{mistakes}"));
     if name == "all" || flow(name).is_some() {
         let named = FLOWS.iter().filter(|flow| name == "all" || name == flow.number);
@@ -35,7 +43,7 @@ pub(super) fn select(name: &str) -> Result<Vec<Script>, Failure> {
     }
     match std::fs::read_to_string(name) {
         // The path is never the number of a flow, so an edited copy cannot pass for the original.
-        Ok(file) => Ok(vec![Script::from_scenario(&file).and_then(faults::check).map_err(invalid)?.with_name(name)]),
+        Ok(file) => Ok(vec![Script::from_scenario(&file).map_err(invalid)?.with_name(name)]),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             let list: String = FLOWS.iter().map(|flow| format!("\n  {:<6} {}", flow.number, flow.title_en)).collect();
             Err(Failure::usage(format!(
@@ -147,7 +155,8 @@ async fn verify_ledgers(nation: &FlowNation, runs: &mut [RunResult], printer: &m
     result
 }
 
-fn write(flag: &str, path: &Path, text: &str) -> Result<(), Failure> {
+/// Writes the file that the option `flag` names.
+pub(crate) fn write(flag: &str, path: &Path, text: &str) -> Result<(), Failure> {
     std::fs::write(path, text).map_err(|error| Failure::usage(format!("{flag} {}: {error}", path.display())))
 }
 
@@ -156,9 +165,11 @@ fn mark(printer: &Printer, has_passed: bool) -> String {
 }
 
 /// Prints a line for the flow and for each of its cases, and the reason for a failure.
-fn print_run(printer: &mut Printer, run: &RunResult, took: Duration) {
+pub(crate) fn print_run(printer: &mut Printer, run: &RunResult, took: Duration) {
     let title = pad(&format!("{:<6} {}", run.name, run.title.en), 86);
-    printer.line(format!("{} {title} {:>6} ms", mark(printer, run.has_passed()), took.as_millis()));
+    let incomplete = printer.paint(Paint::Warning, "!");
+    let sign = if run.has_passed() || run.has_failed() { mark(printer, run.has_passed()) } else { incomplete.clone() };
+    printer.line(format!("{sign} {title} {:>6} ms", took.as_millis()));
     for case in &run.cases {
         let has_status = |status| case.steps.iter().any(|step| step.status == status);
         let (has_failed, was_skipped) = (has_status(StepStatus::Failed), has_status(StepStatus::Skipped));
@@ -168,7 +179,11 @@ fn print_run(printer: &mut Printer, run: &RunResult, took: Duration) {
             CaseKind::Normal => "normal",
             CaseKind::Failure => "failure",
         };
-        let sign = if was_skipped && !has_failed { "-".to_owned() } else { mark(printer, !has_failed) };
+        let sign = match (was_skipped && !has_failed, has_status(StepStatus::Passed)) {
+            (true, true) => incomplete.clone(),
+            (true, false) => "-".to_owned(),
+            (false, _) => mark(printer, !has_failed),
+        };
         printer.line(format!("    {sign} {kind:<7} {}", case.title.en));
     }
     for reason in run.failed_step().map(ToString::to_string).iter().chain(&run.ledger_violation).chain(&run.error) {

@@ -113,7 +113,7 @@ async fn admit_isag_sp(cluster: &DemoCluster, province: ProvinceId) -> Result<Sp
 
 /// Describes the amount by which each pair of provinces disagrees. A flow that is correct leaves these lines unchanged,
 /// regardless of earlier flows.
-fn differences(ledgers: &Ledgers) -> Vec<String> {
+pub(crate) fn differences(ledgers: &Ledgers) -> Vec<String> {
     let mut lines = Vec::new();
     for (a, of_a) in &ledgers.trial_balances {
         for (b, of_b) in ledgers.trial_balances.iter().filter(|(b, _)| *b > a) {

@@ -14,7 +14,7 @@ use mpss_harness::launcher::{Cluster, Node, RailSimulators, Secret};
 use mpss_partners::bank::CardState;
 use mpss_partners::ismp::Line;
 use mpss_partners::recharge::{Card, CardStatus};
-use mpss_partners::recorder::{Party, RecordedMessage, request_text, response_text};
+use mpss_partners::recorder::{Party, RecordedMessage, Recorder, request_text, response_text};
 use mpss_partners::sp::{Behaviour, Mode};
 use mpss_partners::upp_accounts::VirtualAccount;
 use mpss_routing::http::NoReply;
@@ -136,13 +136,7 @@ impl<'a> DemoTestBed<'a> {
         let rails = self.rails();
         match change {
             PartnerChange::Sp(sp, behaviour) => {
-                let (mode, delay_ms) = match behaviour {
-                    SpBehaviour::Accepts => (Mode::Accepts, 0),
-                    SpBehaviour::Refuses => (Mode::Refuses, 0),
-                    SpBehaviour::Silent => (Mode::Silent, 0),
-                    SpBehaviour::Slow => (Mode::Slow, SLOW_SP_MS),
-                };
-                self.cluster.simulators.sps.behave(&sp.name, Behaviour { mode, delay_ms, ..Behaviour::default() });
+                self.cluster.simulators.sps.behave(&sp.name, sp_behaviour(behaviour));
                 self.changed_sps.lock().insert(sp.name);
             }
             PartnerChange::Card { msisdn, is_blocked } => {
@@ -272,15 +266,7 @@ impl TestBed for DemoTestBed<'_> {
     }
 
     fn messages(&self) -> Vec<Message> {
-        let convert = |RecordedMessage { at_ms, from, to, text, is_response, is_lost }| Message {
-            sent_ms: at_ms,
-            arrived_ms: (!is_lost).then_some(at_ms),
-            from: lifeline(from),
-            to: lifeline(to),
-            text,
-            is_response,
-        };
-        self.cluster.taps.recorder.take().into_iter().map(convert).collect()
+        recorded_messages(&self.cluster.taps.recorder)
     }
 
     fn faults(&self) -> Vec<FaultPeriod> {
@@ -298,6 +284,30 @@ async fn transmit(cluster: &Cluster, sender: Option<Party>, node: &Node, call: P
         exchange.respond(response_text(reply.status, &reply.body));
     }
     Ok(reply)
+}
+
+/// Returns the behaviour of the SP simulator for that of a step.
+pub(crate) fn sp_behaviour(behaviour: SpBehaviour) -> Behaviour {
+    let (mode, delay_ms) = match behaviour {
+        SpBehaviour::Accepts => (Mode::Accepts, 0),
+        SpBehaviour::Refuses => (Mode::Refuses, 0),
+        SpBehaviour::Silent => (Mode::Silent, 0),
+        SpBehaviour::Slow => (Mode::Slow, SLOW_SP_MS),
+    };
+    Behaviour { mode, delay_ms, ..Behaviour::default() }
+}
+
+/// Takes the messages of a recorder.
+pub(crate) fn recorded_messages(recorder: &Recorder) -> Vec<Message> {
+    let convert = |RecordedMessage { at_ms, from, to, text, is_response, is_lost }| Message {
+        sent_ms: at_ms,
+        arrived_ms: (!is_lost).then_some(at_ms),
+        from: lifeline(from),
+        to: lifeline(to),
+        text,
+        is_response,
+    };
+    recorder.take().into_iter().map(convert).collect()
 }
 
 fn lifeline(party: Party) -> mpss_steps::Party {

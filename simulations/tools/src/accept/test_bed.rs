@@ -1,0 +1,263 @@
+//! The test bed of one flow in a deployed nation. It notes what the flow creates and changes, for the clean-up.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::future::ready;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::Duration;
+
+use mpss_client::{Request, Response};
+use mpss_domain::staff::Permission;
+use mpss_domain::{JournalRecord, LogTime, Money, Msisdn, ProvinceId};
+use mpss_partners::recorder::{Party, response_text};
+use mpss_routing::PeerReply;
+use mpss_runtime::{BoxFuture, Clock};
+use mpss_steps::{
+    ApiCall, Books, Caller, ExternalAccount, Fault, FaultPeriod, Message, Names, PartnerChange, Sp, TestBed, Timing,
+    UppOperationKind,
+};
+use parking_lot::Mutex;
+use serde_json::json;
+
+use super::exports::{Exports, close_cdr_file};
+use super::nation::{Nation, POLL_INTERVAL, items, text};
+use super::partners::Partners;
+use super::plan::Plan;
+use crate::demo::flows::recorded_messages;
+
+/// The error of an operation whose steps the plan skips.
+const NOT_PLANNED: &str = "a deployed nation cannot do this";
+
+/// What a flow has created or changed.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Changes {
+    /// The province of each product, by id.
+    pub(super) products: BTreeMap<String, ProvinceId>,
+    /// The province of each order that a response has named, by id.
+    pub(super) orders: BTreeMap<String, ProvinceId>,
+    /// The payer of each order of the UPP, by its number.
+    pub(super) upp_orders: BTreeMap<String, Msisdn>,
+    /// The ids of the accounts that a request has tried to freeze, and of the SPs that one has tried to suspend.
+    pub(super) stopped: BTreeSet<String>,
+    pub(super) partners: Vec<PartnerChange>,
+    /// The order of each refund.
+    refunds: BTreeMap<String, String>,
+}
+
+pub(super) struct DeployedTestBed<'a> {
+    nation: &'a Nation,
+    partners: &'a Partners<'a>,
+    plan: &'a Plan,
+    is_interrupted: &'a AtomicBool,
+    run_id: String,
+    line: AtomicUsize,
+    /// The ids of the SMS that the numbers had before the flow.
+    earlier_sms: BTreeSet<String>,
+    exports: BTreeMap<ProvinceId, tokio::sync::Mutex<Exports>>,
+    changes: Mutex<Changes>,
+}
+
+impl<'a> DeployedTestBed<'a> {
+    /// Creates a test bed that ignores the SMS, postings, CDRs and messages so far.
+    pub(super) async fn new(
+        nation: &'a Nation,
+        partners: &'a Partners<'a>,
+        plan: &'a Plan,
+        is_interrupted: &'a AtomicBool,
+    ) -> Result<Self, String> {
+        let mut earlier_sms = BTreeSet::new();
+        for number in plan.numbers.values() {
+            earlier_sms.extend(partners.inbox(number.msisdn).await?.into_iter().map(|(id, _)| id));
+        }
+        let mut exports = BTreeMap::new();
+        for code in plan.provinces().into_iter().filter(|_| plan.reads_books()) {
+            if nation.environment.staff(code, Permission::CdrClose).is_ok() {
+                exports.insert(code, Exports::start(nation, code).await?.into());
+            }
+        }
+        drop(nation.recorder.take());
+        let run_id = nation.unique_text();
+        let line = AtomicUsize::new(0);
+        Ok(Self {
+            nation,
+            partners,
+            plan,
+            is_interrupted,
+            run_id,
+            line,
+            earlier_sms,
+            exports,
+            changes: Mutex::default(),
+        })
+    }
+
+    pub(super) fn into_changes(self) -> Changes {
+        self.changes.into_inner()
+    }
+
+    async fn send_and_note(&self, call: ApiCall) -> Option<PeerReply> {
+        let segments: Vec<_> = call.request.path.split('/').map(str::to_owned).collect();
+        let is_upload = call.request.method == "POST" && call.request.path == "/v1/products";
+        // A request without a response may have been applied.
+        if let [.., id, action] = segments.as_slice()
+            && matches!(action.as_str(), "freeze" | "suspend")
+        {
+            self.changes.lock().stopped.insert(id.clone());
+        }
+        if let Caller::Upp(operation) = &call.caller
+            && matches!(operation.kind, UppOperationKind::Pay(_))
+        {
+            self.changes.lock().upp_orders.insert(operation.order_number.clone(), operation.msisdn);
+        }
+        let province = call.province;
+        let is_of_upp = matches!(call.caller, Caller::Upp(_));
+        let reply = self.nation.send(call).await?;
+
+        let response = Response::from(reply.clone());
+        let mut changes = self.changes.lock();
+        if is_upload && response.is_success() {
+            changes.products.insert(response.text("product_id").to_owned(), province);
+        }
+        let order = response.text("order_id");
+        if let Some(province) = issuer(order).filter(|_| !is_of_upp) {
+            changes.orders.insert(order.to_owned(), province);
+            let refunds = std::iter::once(&response.body).chain(items(&response.body["refunds"]));
+            let ids = refunds.filter_map(|refund| refund["refund_id"].as_str());
+            changes.refunds.extend(ids.map(|id| (id.to_owned(), order.to_owned())));
+        }
+        Some(reply)
+    }
+}
+
+/// Returns the province that issued an id such as `O20260101120000000-44-00001`.
+pub(super) fn issuer(id: &str) -> Option<ProvinceId> {
+    id.split('-').nth(1)?.parse().ok()
+}
+
+/// Returns the ids of a subscriber's recent orders with an SP, newest first.
+pub(super) async fn orders_of(nation: &Nation, home: ProvinceId, buyer: Msisdn) -> Result<Vec<String>, String> {
+    let page = nation.read(home, &format!("/v1/subscribers/{buyer}/purchases")).await?;
+    let rows = items(&page["purchases"]).filter(|row| row["at_upp"] != true && row["order_id"].is_string());
+    Ok(rows.map(|row| text(&row["order_id"]).to_owned()).collect())
+}
+
+impl TestBed for DeployedTestBed<'_> {
+    fn clock(&self) -> &dyn Clock {
+        &*self.nation.clock
+    }
+
+    fn timing(&self) -> Timing {
+        Timing { step_timeout: self.nation.step_timeout(), poll_interval: POLL_INTERVAL }
+    }
+
+    fn run_id(&self) -> String {
+        self.run_id.clone()
+    }
+
+    fn password(&self) -> &str {
+        &self.nation.payment_password
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.is_interrupted.load(Ordering::Relaxed)
+    }
+
+    fn before_step(&self, line: usize) {
+        self.line.store(line, Ordering::Relaxed);
+    }
+
+    fn new_number(&self, _: ProvinceId) -> Result<Msisdn, String> {
+        let number = self.plan.numbers.get(&self.line.load(Ordering::Relaxed));
+        number.map(|number| number.msisdn).ok_or_else(|| "the step has no test number".to_owned())
+    }
+
+    fn webhook_url(&self, _: &str) -> String {
+        String::new()
+    }
+
+    fn isag_sp(&self, _: ProvinceId) -> BoxFuture<'_, Result<Sp, String>> {
+        Box::pin(ready(Err(NOT_PLANNED.to_owned())))
+    }
+
+    fn send(&self, call: ApiCall) -> BoxFuture<'_, Option<PeerReply>> {
+        Box::pin(self.send_and_note(call))
+    }
+
+    fn send_sms<'a>(&'a self, home: ProvinceId, from: Msisdn, text: &'a str) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            self.nation.recorder.message(Party::Subscriber, Party::Smsc, text);
+            let request = Request::post("/v1/sms/inbound", json!({ "from": from.to_string(), "text": text }));
+            match self.nation.send_as_smsc(home, request).await {
+                Some(reply) if (400..429).contains(&reply.status) => {
+                    Err(format!("the node rejects the SMS: {}", response_text(reply.status, &reply.body)))
+                }
+                // An SMS may be lost.
+                _ => Ok(()),
+            }
+        })
+    }
+
+    fn received_sms(&self, to: Msisdn) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            let inbox = self.partners.inbox(to).await.unwrap_or_default().into_iter();
+            inbox.filter(|(id, _)| !self.earlier_sms.contains(id)).map(|(_, text)| text).collect()
+        })
+    }
+
+    fn change_partner(&self, change: PartnerChange) -> BoxFuture<'_, Result<(), String>> {
+        self.changes.lock().partners.push(change.clone());
+        Box::pin(async move { self.partners.change(&change).await })
+    }
+
+    fn external_balance(&self, account: ExternalAccount, msisdn: Msisdn) -> BoxFuture<'_, Result<Money, String>> {
+        Box::pin(self.partners.balance(account, msisdn))
+    }
+
+    fn inject(&self, _: Fault, _: Option<Duration>) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(ready(Err(NOT_PLANNED.to_owned())))
+    }
+
+    fn heal(&self) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(ready(Err(NOT_PLANNED.to_owned())))
+    }
+
+    fn journal(&self, _: ProvinceId, _: LogTime) -> BoxFuture<'_, Option<Vec<JournalRecord>>> {
+        Box::pin(ready(None))
+    }
+
+    fn books<'a>(
+        &'a self,
+        province: ProvinceId,
+        since: LogTime,
+        names: &'a Names,
+    ) -> BoxFuture<'a, Result<Books, String>> {
+        Box::pin(async move {
+            // The plan has skipped the assertions about a province without exports.
+            let Some(exports) = self.exports.get(&province) else { return Ok(Books::default()) };
+            let refunds = self.changes.lock().refunds.clone();
+            exports.lock().await.read(self.nation, since.business_day(), names, &refunds).await
+        })
+    }
+
+    fn flush_cdrs(&self, province: ProvinceId) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move { close_cdr_file(self.nation, province).await.map(drop) })
+    }
+
+    fn orders(&self, _: ProvinceId, buyer: Msisdn, _: LogTime) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            let Some(number) = self.plan.numbers.values().find(|number| number.msisdn == buyer) else {
+                return Vec::new();
+            };
+            let mut orders = orders_of(self.nation, number.home, buyer).await.unwrap_or_default();
+            orders.retain(|id| !self.plan.earlier_orders.contains(id));
+            orders
+        })
+    }
+
+    fn messages(&self) -> Vec<Message> {
+        recorded_messages(&self.nation.recorder)
+    }
+
+    fn faults(&self) -> Vec<FaultPeriod> {
+        Vec::new()
+    }
+}
