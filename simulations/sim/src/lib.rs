@@ -18,6 +18,7 @@ mod access;
 pub mod chaos;
 pub mod command_line;
 pub mod country;
+pub mod exploration;
 pub mod external;
 pub mod faults;
 pub mod http_layer;

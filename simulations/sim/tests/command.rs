@@ -3,6 +3,7 @@
 #![allow(clippy::expect_used, reason = "a test")]
 
 use mpss_sim::record::Record;
+use mpss_sim::scenario::Scenario;
 
 use crate::simulator::{count, passes, simulate};
 
@@ -180,13 +181,55 @@ fn failed_step_exits_1_and_invalid_step_exits_2_with_the_line_of_the_file() {
     // The step fails regardless of the random faults, so shrinking removes them.
     let smaller = dir.path().join("smaller.toml").display().to_string();
     let shrunk = passes(&["shrink", &path, "--step-faults=2", "--seed=1", "--runs=4", "--jobs=1", "--to", &smaller]);
-    assert!(shrunk.contains("0 faults, 1 provinces, 0 subscribers each"), "{shrunk}");
+    assert!(shrunk.contains("3 lines of steps, 0 random faults"), "{shrunk}");
 
     let (code, reported) = run("open alice in=44\nbuy alice\naccount alice status=cancelled\n");
     assert_eq!(code, Some(2), "{reported}");
     for mistake in ["line 4: unknown keyword buy", "line 5: status=cancelled: use one of: pending, active"] {
         assert!(reported.contains(mistake) && !reported.contains("VIOLATED"), "{reported}");
     }
+}
+
+#[test]
+fn races_have_their_expected_results() {
+    let report = passes(&["run", "races"]);
+    for fault in ["drop payment.response", "duplicate payment copy=held", "crash 44-", "outage ismp"] {
+        assert!(report.contains(&format!("fault begins: {fault}")), "{fault}: {report}");
+    }
+    assert_eq!(count(&report, "days certified"), 3, "{report}");
+}
+
+#[test]
+fn reversal_that_overtakes_its_payment_detects_a_late_debit() {
+    passes(&["run", "overtaking"]);
+    let output = simulate(&["run", "overtaking", "--mutant=late-debit-revives"]);
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        report.contains("VIOLATED: a reversed payment never debits") && report.contains("balance=8.00"),
+        "{report}"
+    );
+}
+
+#[test]
+fn exploration_writes_a_double_debit_as_a_minimal_scenario() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = |name: &str| dir.path().join(name).display().to_string();
+    let steps = "open bob in=44\nopen alice in=44\ncase normal \"a\" \"b\"\ntop-up alice amount=5.00\n";
+    let text = format!("name = \"mine\"\nsteps = '''\n{steps}'''\n[topology]\nprovinces = [\"44\"]\nreplicas = 1\n");
+    std::fs::write(file("mine.toml"), text).expect("written");
+    let mutant = "--mutant=double-debit-on-retry";
+    let options = ["--fail-fast", "--jobs=1", "--shrink-to", &file(""), "--html", &file("mine.html"), mutant];
+    let output = simulate(&[&["explore", &file("mine.toml")][..], &options].concat());
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.code() == Some(1) && report.contains("mine, duplicate request before line 6"), "{report}");
+    let page = std::fs::read_to_string(file("mine.html")).expect("the page was written");
+    assert!(page.contains("request · ✓ lost request · ✕ duplicate"), "{page}");
+
+    let minimal = file("mine-violation-1.toml");
+    let scenario = Scenario::parse(&std::fs::read_to_string(&minimal).expect("a file")).expect("a scenario");
+    assert_eq!(scenario.steps, "open alice in=44\nduplicate request\ntop-up alice amount=5.00\n");
+    assert_eq!(simulate(&["run", &minimal, mutant]).status.code(), Some(1));
+    passes(&["run", &minimal]);
 }
 
 #[test]

@@ -265,6 +265,37 @@ fn flow_with_broken_clearing_is_reported_as_failed() {
     assert!(junit.contains("<failure") && !junit.contains("<error"), "{junit}");
 }
 
+/// Returns the path of a built-in scenario of the simulator.
+fn scenario_file(name: &str) -> String {
+    format!("{}/../simulations/scenarios/{name}.toml", env!("CARGO_MANIFEST_DIR"))
+}
+
+#[test]
+fn races_have_the_same_results_as_on_virtual_time() {
+    let (output, report, _) = run_flows(&["--flow", &scenario_file("races")]);
+    assert!(output.status.success(), "{}", printed(&output));
+    for text in ["fault begins: drop payment.response", "fault begins: crash 44-", "is certified in 00"] {
+        assert!(report.contains(text), "{text}");
+    }
+}
+
+#[test]
+#[ignore = "full tier: a province gives a payment up after 30 s"]
+fn payment_that_its_reversal_overtakes_debits_nothing() {
+    let (output, ..) = run_flows(&["--flow", &scenario_file("overtaking")]);
+    assert!(output.status.success(), "{}", printed(&output));
+}
+
+#[test]
+fn step_that_real_nodes_cannot_perform_is_refused_with_its_line() {
+    let dir = TestDir::create();
+    let file = dir.path().join("pause.toml");
+    std::fs::write(&file, "topology.provinces = [\"44\"]\nsteps = '''\nheal\npause 44-1\n'''").expect("written");
+    let output = run(binary::mpss(), &["--flow", &file.display().to_string()]);
+    let text = printed(&output);
+    assert!(output.status.code() == Some(2) && text.contains("line 4: the demo cannot pause a node"), "{text}");
+}
+
 /// A running demo or sandbox whose business time started at noon on 2026-11-23.
 struct RunningDemo {
     _process: Process,

@@ -30,12 +30,15 @@ pub(super) enum Command {
     /// Run many seeds, each in its own process, and stop at the first violation; `sweep flows` sweeps every
     /// flow under random faults
     Sweep(SweepArguments),
+    /// Rerun the steps of a scenario with each fault at each of their messages, then with pairs of faults; `explore
+    /// flows` explores every flow
+    Explore(super::explore::ExploreArguments),
     /// Run every seed twice, in separate processes, and compare the traces
     Twice(TwiceArguments),
     /// Enable each mutant in turn and count the seeds until it is detected; by default in a scenario that
     /// can trigger it (needs the cargo feature `mutants`)
     Hunt(HuntArguments),
-    /// Find the smallest scenario that still fails: fewest faults, provinces, subscribers and requests
+    /// Find the smallest scenario that still fails: fewest faults, provinces, subscribers, requests and steps
     Shrink(ShrinkArguments),
     /// Print a recorded run as a timeline
     Explain(ExplainArguments),

@@ -7,6 +7,7 @@ use parking_lot::Mutex;
 
 use super::seeds::Seeds;
 use crate::record::Record;
+use crate::scenario::Scenario;
 
 /// Result of one seed.
 pub(super) struct Outcome {
@@ -31,6 +32,23 @@ pub(super) fn run(binary: Option<&Path>, seed: u64, arguments: &[String]) -> Res
         .and_then(|line| serde_json::from_str(line).ok())
         .map(Box::new)
         .ok_or_else(|| format!("seed {seed}: {}\n{text}{}", output.status, String::from_utf8_lossy(&output.stderr)))
+}
+
+/// Runs one seed of `scenario` in a child process. `index` differs between runs at the same time.
+pub(super) fn run_scenario(
+    scenario: &Scenario,
+    seed: u64,
+    mutant: Option<&str>,
+    index: usize,
+) -> Result<Box<Record>, String> {
+    let file = std::env::temp_dir().join(format!("mpss-sim-{}-{seed}-{index}.toml", std::process::id()));
+    std::fs::write(&file, scenario.to_toml()).map_err(|error| error.to_string())?;
+    let mut arguments = vec![file.display().to_string()];
+    arguments.extend(mutant.map(|name| format!("--mutant={name}")));
+    let record = run(None, seed, &arguments);
+    // A failure only leaves a file in the temporary directory.
+    let _ = std::fs::remove_file(&file);
+    record
 }
 
 /// Returns the number of parallel processes: `jobs` if given, otherwise one per CPU.

@@ -40,7 +40,11 @@ impl Ending {
             RunResult::Passed => "every property holds".to_owned(),
             RunResult::Violated | RunResult::Inconclusive => violations.collect::<Vec<_>>().join("\n"),
         };
-        Self::new(record.result, reason, &record.command).with_model_counts(&record.counts)
+        let ending = Self::new(record.result, reason, &record.command).with_model_counts(&record.counts);
+        match failed_step.filter(|_| record.result == RunResult::Passed) {
+            Some(step) => ending.omitting(format!("the steps from line {} on, because of steps_may_differ", step.line)),
+            None => ending,
+        }
     }
 
     /// Adds something that was not compared or not covered.

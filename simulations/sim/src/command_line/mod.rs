@@ -8,6 +8,7 @@ mod country;
 mod ending;
 mod exit_code;
 mod explain;
+mod explore;
 mod http;
 mod hunt;
 mod mutants;
@@ -40,6 +41,7 @@ pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
         Command::Run(args) => run_one::run(&args, entropy),
         Command::Sweep(args) if args.scenario_options.scenario == sweep_flows::NAME => sweep_flows::run(&args),
         Command::Sweep(args) => sweep::run(&args),
+        Command::Explore(args) => args.run(),
         Command::Twice(args) => twice::run(&args),
         Command::Hunt(args) => hunt::run(&args),
         Command::Shrink(args) => shrink::run(&args),

@@ -1,5 +1,5 @@
-//! The `shrink` subcommand (test-case reduction). Repeatedly reduces the duration, faults, provinces, subscribers and
-//! workload turns of a failing scenario until nothing more can be removed. Each candidate runs in its own process and
+//! The `shrink` subcommand (test-case reduction). Repeatedly reduces the duration, faults, provinces, subscribers,
+//! workload turns and steps of a failing scenario until nothing more can be removed. Each candidate runs in its own process and
 //! is accepted only if it violates the same property.
 
 use std::collections::BTreeSet;
@@ -10,14 +10,17 @@ use super::child_process;
 use super::exit_code::{INCONCLUSIVE, PASSED};
 use super::progress::Progress;
 use super::{mutants, outputs};
-use crate::record::{Record, RunResult};
+use crate::record::{Record, RunResult, Violation};
 use crate::scenario::{Scenario, Target, injections};
+use crate::steps::STEPS_PROPERTY;
 use crate::world::SeededRandom;
 
 /// Default maximum number of runs.
 pub(super) const DEFAULT_RUNS: u32 = 600;
 /// Time that the shortened workload continues after the violation, in ms.
 const AFTER_MS: u64 = 1_000;
+/// Length at which the violation in the description of a shrunk scenario is cut off.
+const DESCRIPTION_CHARS_MAX: usize = 200;
 
 /// A failing run and the budget for shrinking it.
 pub(super) struct FailingRun<'a> {
@@ -26,6 +29,15 @@ pub(super) struct FailingRun<'a> {
     pub(super) mutant: Option<String>,
     pub(super) runs: u32,
     pub(super) jobs: Option<usize>,
+}
+
+/// The smallest scenario that a search has found.
+pub(super) struct Minimal {
+    /// Its file.
+    pub(super) text: String,
+    /// Its size, and the number of runs.
+    summary: String,
+    violation: Violation,
 }
 
 /// State of the search.
@@ -60,16 +72,28 @@ pub(super) fn run(args: &ShrinkArguments) -> Result<u8, String> {
 /// Searches for the smallest scenario that violates the same property, and writes it to `file`.
 #[expect(clippy::print_stdout, reason = "the command's output")]
 pub(super) fn shrink(failing: FailingRun<'_>, file: &Path) -> Result<u8, String> {
-    let FailingRun { scenario, seed, mutant, runs, jobs } = failing;
-    let mut exact = scenario.clone();
-    exact.seed = Some(seed);
-    exact.faults.injections = Some(injections(scenario, &SeededRandom::new(seed).named("faults")));
-    let record = run_candidate(&exact, seed, mutant.as_deref(), 0)?;
-    let Some(property) = record.violations.first().map(|violation| violation.property.clone()) else {
+    let seed = failing.seed;
+    let mutant = failing.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
+    let Some(Minimal { text, summary, violation }) = minimize(failing)? else {
         println!("seed {seed} does not fail: nothing to shrink");
         return Ok(INCONCLUSIVE);
     };
-    println!("{property} is violated; shrinking, at most {runs} runs");
+    std::fs::write(file, text).map_err(|error| format!("--to {}: {error}", file.display()))?;
+    let Violation { property, what, .. } = violation;
+    println!("{summary}\nVIOLATED      {property}: {what}\nrerun         mpss-sim run {}{mutant}", file.display());
+    Ok(PASSED)
+}
+
+/// Searches for the smallest scenario that violates the same property. Returns `None` if the run does not fail.
+pub(super) fn minimize(failing: FailingRun<'_>) -> Result<Option<Minimal>, String> {
+    let FailingRun { scenario, seed, mutant, runs, jobs } = failing;
+    let mut exact = scenario.clone();
+    exact.seed = Some(seed);
+    let schedule = injections(scenario, &SeededRandom::new(seed).named("faults"));
+    exact.faults.injections = (!schedule.is_empty() || !scenario.has_only_steps()).then_some(schedule);
+    let record = child_process::run_scenario(&exact, seed, mutant.as_deref(), 0)?;
+    let Some(property) = record.violations.first().map(|violation| violation.property.clone()) else { return Ok(None) };
+    eprintln!("shrinking the violation of \"{property}\", in at most {runs} runs");
     let progress = Progress::new(u64::from(runs), "runs");
     let jobs = child_process::parallelism(jobs);
     let mut search = Search { seed, mutant, property, runs_left: runs, jobs, best: exact, record, progress };
@@ -77,34 +101,30 @@ pub(super) fn shrink(failing: FailingRun<'_>, file: &Path) -> Result<u8, String>
     search.progress.end_line();
     search.best.name = format!("{}-{seed}", scenario.name);
     let violation = search.record.violations.first().cloned().unwrap_or_default();
-    search.best.description =
-        format!("shrunk from {}, seed {seed}: {}: {}", scenario.name, search.property, violation.what);
-    std::fs::write(file, search.best.to_toml()).map_err(|error| format!("--to {}: {error}", file.display()))?;
-    let mutant = search.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
-    println!(
-        "{}; {} runs\nVIOLATED      {}: {}\nrerun         mpss-sim run {}{mutant}",
-        search.size(),
-        runs - search.runs_left,
-        violation.property,
-        violation.what,
-        file.display()
-    );
-    Ok(PASSED)
+    let what: String = violation.what.chars().take(DESCRIPTION_CHARS_MAX).collect();
+    search.best.description = format!("shrunk from {}, seed {seed}: {}: {what}", scenario.name, search.property);
+    let text = if search.best.has_only_steps() { search.best.to_short_toml() } else { search.best.to_toml() };
+    Ok(Some(Minimal { text, summary: format!("{}; {} runs", search.size(), runs - search.runs_left), violation }))
 }
 
-fn run_candidate(scenario: &Scenario, seed: u64, mutant: Option<&str>, index: usize) -> Result<Box<Record>, String> {
-    let file = std::env::temp_dir().join(format!("mpss-sim-{}-{seed}-{index}.toml", std::process::id()));
-    std::fs::write(&file, scenario.to_toml()).map_err(|error| error.to_string())?;
-    let mut arguments = vec![file.display().to_string()];
-    arguments.extend(mutant.map(|name| format!("--mutant={name}")));
-    let record = child_process::run(None, seed, &arguments);
-    // A failure only leaves a file in the temporary directory.
-    let _ = std::fs::remove_file(&file);
-    record
+/// Keeps the lines of the steps with these positions, from 0, and the random faults that start during them.
+fn keep_lines(scenario: &mut Scenario, kept: &[usize]) {
+    let lines: Vec<&str> = scenario.steps.lines().collect();
+    scenario.steps = kept.iter().flat_map(|index| [lines[*index], "\n"]).collect();
+    let Some(injections) = &mut scenario.faults.injections else { return };
+    injections.retain_mut(|injection| {
+        let Some(line) = injection.step else { return true };
+        injection.step = kept.iter().position(|index| index + 1 == line).map(|index| index + 1);
+        injection.step.is_some()
+    });
 }
 
 impl Search {
     fn size(&self) -> String {
+        if self.best.has_only_steps() {
+            let faults = self.best.faults.injections.as_ref().map_or(0, Vec::len);
+            return format!("{} lines of steps, {faults} random faults", self.best.steps.lines().count());
+        }
         let turns = self.best.workload.only.as_ref().map_or_else(|| "all".to_owned(), |only| only.len().to_string());
         format!(
             "{} faults, {} provinces, {} subscribers each, {} s, {turns} turns",
@@ -127,7 +147,9 @@ impl Search {
             self.fewer_faults();
             self.shorten();
             self.fewer_turns();
+            self.fewer_steps();
         }
+        self.accept(Scenario { steps_may_differ: false, ..self.best.clone() });
     }
 
     /// Runs candidates in parallel, accepts the first that violates the same property, and returns its index.
@@ -141,7 +163,8 @@ impl Search {
         tried.truncate(self.runs_left as usize);
         let (seed, mutant) = (self.seed, self.mutant.as_deref());
         let records: Vec<_> = std::thread::scope(|scope| {
-            let run = |(index, candidate): &(usize, Scenario)| run_candidate(candidate, seed, mutant, *index);
+            let run =
+                |(index, candidate): &(usize, Scenario)| child_process::run_scenario(candidate, seed, mutant, *index);
             let running: Vec<_> = tried.iter().map(|one| scope.spawn(move || run(one))).collect();
             running.into_iter().map(std::thread::ScopedJoinHandle::join).collect()
         });
@@ -195,6 +218,9 @@ impl Search {
 
     /// Restricts the workload to the turns that ran, then removes turns. Subscribers without turns no longer matter.
     fn fewer_turns(&mut self) {
+        if self.best.has_only_steps() {
+            return;
+        }
         let completed: BTreeSet<String> = self.record.turns.iter().cloned().collect();
         let mut candidate = self.best.clone();
         candidate.workload.only = Some(completed);
@@ -205,6 +231,24 @@ impl Search {
         self.fewer(count, |best, kept| {
             let turns: Vec<String> = best.workload.only.clone().unwrap_or_default().into_iter().collect();
             best.workload.only = Some(kept.iter().map(|index| turns[*index].clone()).collect());
+        });
+    }
+
+    /// Removes cases, comments and steps, the last first, because a step depends on earlier ones.
+    fn fewer_steps(&mut self) {
+        // Without an earlier step, a step would fail for another reason.
+        if self.best.steps.is_empty() || self.property == STEPS_PROPERTY {
+            return;
+        }
+        let is_step = |line: &str| !matches!(line.split([' ', '#']).next(), Some("" | "case"));
+        let lines = self.best.steps.lines().map(str::trim).enumerate();
+        let steps: Vec<usize> = lines.filter(|(_, line)| is_step(line)).map(|(index, _)| index).collect();
+        let mut candidate = self.best.clone();
+        keep_lines(&mut candidate, &steps);
+        self.accept(candidate);
+        self.fewer(self.best.steps.lines().count(), |best, kept| {
+            let last = best.steps.lines().count() - 1;
+            keep_lines(best, &kept.iter().rev().map(|index| last - index).collect::<Vec<_>>());
         });
     }
 

@@ -14,6 +14,7 @@ use mpss_diagrams::{numbers, scale, svg};
 
 pub mod coverage;
 pub mod explain;
+pub mod exploration_html;
 pub mod figures;
 pub mod html;
 pub mod json;

@@ -80,6 +80,9 @@ pub struct Scenario {
     /// Scripted actions and expectations of named users, one per line; see `docs/reference/steps.md`.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub steps: String,
+    /// Whether an unexpected result only ends the steps, without being a violation.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub steps_may_differ: bool,
     /// The line of the file on which the steps start.
     #[serde(skip)]
     pub steps_line: usize,
@@ -305,6 +308,7 @@ impl Default for Scenario {
             workload: Workload::default(),
             faults: Faults::default(),
             steps: String::new(),
+            steps_may_differ: false,
             steps_line: 1,
         }
     }
@@ -325,6 +329,12 @@ impl Scenario {
                 scenario.workload.subscribers = 0;
             }
             scenario.faults.defaults &= source.has("faults.defaults");
+            if !source.has("description") {
+                scenario.description.clear();
+            }
+            if !source.has("name") {
+                "steps".clone_into(&mut scenario.name);
+            }
         }
         scenario.check().map_err(|error| source.locate(error))?;
         Ok(scenario)
@@ -357,6 +367,29 @@ impl Scenario {
     #[must_use]
     pub fn to_toml(&self) -> String {
         toml::to_string(self).expect("a scenario is plain data")
+    }
+
+    /// Serializes a scenario with steps without the keys that have their default values, except the provinces.
+    ///
+    /// # Panics
+    /// Never: every field can be represented in TOML.
+    #[must_use]
+    pub fn to_short_toml(&self) -> String {
+        fn remove_defaults(table: &mut toml::Table, defaults: &toml::Table) {
+            table.retain(|key, value| match (value, defaults.get(key)) {
+                (toml::Value::Table(inner), Some(toml::Value::Table(defaults))) => {
+                    remove_defaults(inner, defaults);
+                    !inner.is_empty()
+                }
+                (value, default) => Some(&*value) != default,
+            });
+        }
+        let mut defaults = Self::parse("steps = \"heal\"").expect("a valid scenario");
+        defaults.steps.clear();
+        defaults.topology.provinces.clear();
+        let [mut table, defaults] = [self, &defaults].map(|one| toml::Table::try_from(one).expect("plain data"));
+        remove_defaults(&mut table, &defaults);
+        table.to_string()
     }
 
     /// Returns the provinces, the national platform first.

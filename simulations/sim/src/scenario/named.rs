@@ -10,6 +10,7 @@ pub const NAMED: &[(&str, &str)] = &[
     ("first-steps", include_str!("../../../scenarios/first-steps.toml")),
     ("overtaking", include_str!("../../../scenarios/overtaking.toml")),
     ("races", include_str!("../../../scenarios/races.toml")),
+    ("card-and-bill", include_str!("../../../scenarios/card-and-bill.toml")),
     ("closing", include_str!("../../../scenarios/closing.toml")),
     ("upp-wallet", include_str!("../../../scenarios/upp-wallet.toml")),
     ("by-phone", include_str!("../../../scenarios/by-phone.toml")),

@@ -101,7 +101,8 @@ pub(crate) async fn run(
     result.name = scenario.name;
     let passed = result.steps().filter(|step| step.status == StepStatus::Passed).count();
     country.tally().add("steps as expected", passed as u64);
-    if let Some(what) = result.failed_step().map(ToString::to_string).or_else(|| result.error.clone()) {
+    let failed_step = result.failed_step().filter(|_| !scenario.steps_may_differ);
+    if let Some(what) = failed_step.map(ToString::to_string).or_else(|| result.error.clone()) {
         country.oracles().report_violation(STEPS_PROPERTY, "the scenario", what);
     }
     bed.faults.heal_all().await;

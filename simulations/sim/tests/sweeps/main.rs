@@ -339,7 +339,7 @@ fn every_flow_passes_under_random_faults() {
 
 #[test]
 fn further_scenarios_with_steps_pass_under_random_faults() {
-    for scenario in ["closing", "upp-wallet", "by-phone", "free-products", "sp-requests"] {
+    for scenario in ["card-and-bill", "closing", "upp-wallet", "by-phone", "free-products", "sp-requests"] {
         let report = passes(&["run", scenario, "--step-faults", "4", "--seed", "1"]);
         assert!(count(&report, "steps as expected") > 0, "{scenario}: {report}");
     }

@@ -28,7 +28,8 @@ pub(super) fn province_name(code: &str) -> String {
 }
 
 /// Returns the caption and the name of a party.
-pub(super) fn names(party: &Party) -> (String, String) {
+#[must_use]
+pub fn party_name(party: &Party) -> (String, String) {
     let (chinese, english) = match party {
         Party::Node { province, replica: 0 } => return (province_name(province), format!("MPSS {province}")),
         Party::Node { province, replica } => return (province_name(province), format!("MPSS {province}-{replica}")),
@@ -81,8 +82,10 @@ pub(super) fn diagram(timeline: &Timeline<'_>, provinces: &[&str]) -> Diagram {
     }
 }
 
-fn lifeline(party: &Party, provinces: &[&str]) -> Lifeline {
-    let (caption, name) = names(party);
+/// Returns the lifeline of a party. The position of a code in `provinces` selects the province's colour.
+#[must_use]
+pub fn lifeline(party: &Party, provinces: &[&str]) -> Lifeline {
+    let (caption, name) = party_name(party);
     let province = match party {
         Party::Node { province, .. } => provinces.iter().position(|code| *code == province.as_str()),
         _ => None,

@@ -4,7 +4,7 @@ use askama::Template;
 use mpss_diagrams::{numbers, svg};
 use mpss_domain::Money;
 
-use super::case_diagram::{diagram, drawn_messages, names, province_name};
+use super::case_diagram::{diagram, drawn_messages, party_name, province_name};
 use super::timeline::{Entry, Timeline, duration_ms, timelines};
 use crate::result::{CaseKind, CdrSummary, Message, Posting, RunResult, StepResult, StepStatus};
 
@@ -194,8 +194,8 @@ fn step_row(step: &StepResult) -> StepRow<'_> {
 fn message_row(message: &Message, origin_ms: u64) -> MessageRow<'_> {
     MessageRow {
         at: numbers::clock(message.sent_ms.saturating_sub(origin_ms)),
-        from: names(&message.from).1,
-        to: names(&message.to).1,
+        from: party_name(&message.from).1,
+        to: party_name(&message.to).1,
         text: &message.text,
         is_lost: message.arrived_ms.is_none(),
     }

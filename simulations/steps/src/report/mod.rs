@@ -18,8 +18,9 @@ mod timeline;
 #[cfg(test)]
 mod tests;
 
+pub use case_diagram::{lifeline, party_name};
 pub use cases::{cases, rendered};
-pub use pages::{Report, SkipCause, flow_page, page, skip_causes};
+pub use pages::{Report, SkipCause, flow_page, page, provinces, skip_causes};
 pub use text::step_lines;
 
 /// The style sheet of all reports.

@@ -130,8 +130,14 @@ pub fn flow_page(run: &RunResult, style_url: &str, back_url: &str) -> String {
     rendered(&FlowPage { flow, style_url, back_url })
 }
 
+/// Returns the codes of all provinces, in the order of their colours.
+#[must_use]
+pub fn provinces() -> Vec<&'static str> {
+    PROVINCES.split(' ').collect()
+}
+
 fn flow_view(run: &RunResult) -> FlowView {
-    let provinces: Vec<&str> = PROVINCES.split(' ').collect();
+    let provinces = provinces();
     let problem = run.failed_step().map(ToString::to_string).or_else(|| run.ledger_violation.clone());
     let timelines = timelines(run);
     let verdicts = |kind: CaseKind| -> Vec<Verdict> {
