@@ -13,15 +13,16 @@ use mpss_runtime::Clock;
 
 use crate::country::{Country, CountryPlan, number_plan};
 use crate::faults::{Faults, Supervisor};
+use crate::oracle::money_commands::MoneyCommands;
 use crate::oracle::storage::{FinalScrub, check_storage_reports};
 use crate::oracle::work::Work;
-use crate::oracle::{FinalState, all_properties, is_idle};
+use crate::oracle::{FinalState, SIMULATOR, all_properties, is_idle};
 use crate::record::{FORMAT, Leadership, Province, Record, RunResult, Violation};
 use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
 use crate::workload::{
-    ApiSession, Attackers, CLIENT_HOST, ComplianceWorkload, CorporateWorkload, FinanceWorkload, Fixtures, Flow,
-    FlowWeights, MonthWorkload, ServiceWorkload, SimProduct, WorkloadOptions, accept_losses, create_product,
-    create_subscribers, first_batch, install_machine, load_cards, post_expecting_success, run_subscriber,
+    ApiSession, Attackers, CLIENT_HOST, ComplianceWorkload, CorporateWorkload, Crowd, FinanceWorkload, Fixtures, Flow,
+    MonthWorkload, ServiceWorkload, SimProduct, WorkloadOptions, accept_losses, create_product, create_subscribers,
+    first_batch, install_machine, load_cards, post_expecting_success, run_subscriber,
 };
 use crate::world::SeededRandom;
 use crate::world::clock::BEGIN_MS;
@@ -35,8 +36,8 @@ pub const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 const POSITIONS_DUE_MS: u64 = 6 * 3_600_000;
 /// Timeout for all provinces to become ready at the start.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
-/// Stands in place of a clause when the simulator has failed, not the product.
-const SIMULATOR: &str = "the simulator";
+/// Position of the first number of a [`Crowd`] among a province's numbers; after those of the workloads of whole days.
+const CROWD_POSITION: usize = 15_000;
 
 /// Plan of a run.
 #[derive(Debug, Clone)]
@@ -80,6 +81,8 @@ struct Runner {
     corporate: Option<Box<CorporateWorkload>>,
     /// The same for compliance.
     compliance: Option<Box<ComplianceWorkload>>,
+    /// The random subscribers beside any of these, and all products.
+    crowd: Arc<Fixtures>,
     /// The result of the steps, once they have ended.
     steps: Option<mpss_steps::RunResult>,
     leaders: Vec<Leadership>,
@@ -105,6 +108,7 @@ async fn execute(plan: &RunPlan) -> Record {
         echo: plan.echo,
     };
     let country = Country::new(country_plan, random, all_properties);
+    country.oracles().add_property(Box::new(MoneyCommands(country.tally().clone())));
     if let Some(month) = &plan.scenario.month {
         MonthWorkload::prepare(&country, month);
     }
@@ -124,6 +128,7 @@ async fn execute(plan: &RunPlan) -> Record {
         service: None,
         corporate: None,
         compliance: None,
+        crowd: Arc::default(),
         steps: None,
         leaders: Vec::new(),
         workload_start_ms: 0,
@@ -174,17 +179,12 @@ impl Runner {
         let mut setup_tasks = tokio::task::JoinSet::new();
         for province in self.country.plan().provinces.clone() {
             let session = self.session.clone();
-            let subscribers = scenario.workload.subscribers;
-            let weights = scenario.workload.weights;
-            let staff = (!scenario.midnights_ms().is_empty()).then(|| FinanceWorkload::new(&session, province));
-            let (all_sps_accept, has_only_steps) = (scenario.has_own_days(), scenario.has_only_steps());
-            // The SP's silence does not refund a disputed bet.
-            let sold = if scenario.customer_service.is_some() { Application::PayPerUse } else { Application::Lottery };
+            let scenario = scenario.clone();
             setup_tasks.spawn(async move {
-                let part = if has_only_steps {
+                let part = if scenario.has_only_steps() {
                     set_up_access(session.country(), province).await.map(|()| Fixtures::default())
                 } else {
-                    set_up_province(&session, province, subscribers, &weights, staff, all_sps_accept, sold).await
+                    set_up_province(&session, province, &scenario).await
                 };
                 (province, part)
             });
@@ -211,9 +211,12 @@ impl Runner {
             fixtures.products.len()
         ));
         let attackers = Box::pin(Attackers::prepare(&self.session, &fixtures, scenario)).await?;
+        if scenario.workload.turns_a_day > 0 {
+            self.crowd = Arc::new(fixtures.split_off(scenario.workload.subscribers));
+        }
         let fixtures = Arc::new(fixtures);
         if let Some(month) = &scenario.month {
-            let workload = Box::pin(MonthWorkload::set_up(&self.session, month, fixtures.clone())).await;
+            let workload = Box::pin(MonthWorkload::set_up(&self.session, month, fixtures.clone(), &self.crowd)).await;
             self.month = Some(workload.map_err(|(_, what)| what)?);
         }
         if let Some(section) = &scenario.customer_service {
@@ -224,7 +227,7 @@ impl Runner {
             self.corporate = Some(Box::new(workload.map_err(|(_, what)| what)?));
         }
         if let Some(section) = scenario.compliance {
-            let workload = Box::pin(ComplianceWorkload::set_up(&self.session, section, &fixtures)).await;
+            let workload = Box::pin(ComplianceWorkload::set_up(&self.session, section, &fixtures, &self.crowd)).await;
             self.compliance = Some(Box::new(workload.map_err(|(_, what)| what)?));
         }
         Ok((fixtures, attackers))
@@ -269,17 +272,18 @@ impl Runner {
         for province in self.country.plan().provinces.iter().filter(|_| !plan.scenario.midnights_ms().is_empty()) {
             workloads.spawn(FinanceWorkload::new(&self.session, *province).work(midnights.clone()));
         }
+        let crowd = || Crowd::new(&self.session, &self.crowd, &rules, workload.turns_a_day);
         if let Some(month) = self.month.take() {
-            workloads.spawn(month.run(plan.export.clone()));
+            workloads.spawn(month.run(crowd(), plan.export.clone()));
         }
         if let Some(service) = self.service.take() {
-            workloads.spawn(service.run());
+            workloads.spawn(service.run(crowd()));
         }
         if let Some(corporate) = self.corporate.take() {
-            workloads.spawn(corporate.run());
+            workloads.spawn(corporate.run(crowd()));
         }
         if let Some(compliance) = self.compliance.take() {
-            workloads.spawn(compliance.run());
+            workloads.spawn(compliance.run(crowd()));
         }
         for subscriber in fixtures.subscribers.iter().filter(|_| !plan.scenario.has_own_days()) {
             let session = self.session.clone();
@@ -295,6 +299,9 @@ impl Runner {
             tokio::spawn(accept_losses(self.session.clone(), *province));
         }
         let mut faults = Faults::new(&self.session, self.supervisor.clone(), &fixtures.subscribers);
+        if plan.scenario.faults.awaits_requests {
+            faults.await_requests();
+        }
         let (during_steps, timed): (Vec<_>, Vec<_>) =
             injections.into_iter().partition(|injection| injection.step.is_some());
         let script = (!plan.scenario.steps.is_empty()).then(|| {
@@ -496,17 +503,17 @@ async fn set_up_access(country: &Country, province: ProvinceId) -> Result<(), St
     Ok(())
 }
 
-/// Creates the staff, products and subscribers of a province. `application` is that of the products that every run has.
-async fn set_up_province(
-    session: &ApiSession,
-    province: ProvinceId,
-    subscribers: usize,
-    weights: &FlowWeights,
-    staff: Option<FinanceWorkload>,
-    all_sps_accept: bool,
-    application: Application,
-) -> Result<Fixtures, String> {
+/// Creates the staff, policy, products and subscribers of a province.
+async fn set_up_province(session: &ApiSession, province: ProvinceId, scenario: &Scenario) -> Result<Fixtures, String> {
+    let weights = scenario.workload.weights;
+    let all_sps_accept = scenario.has_own_days();
+    // The SP's silence does not refund a disputed bet.
+    let application = if scenario.customer_service.is_some() { Application::PayPerUse } else { Application::Lottery };
     set_up_access(session.country(), province).await?;
+    if !scenario.policy.is_empty() {
+        let file = PolicyFileRequest { file: scenario.policy.clone(), active_from: None };
+        post_expecting_success(session, province, "policy", &apply_policy_file(&file)).await?;
+    }
     if session.country().plan().ocs.contains(&province) {
         let file = PolicyFileRequest { file: "rails.phone_bill = \"ocs\"".to_owned(), active_from: None };
         post_expecting_success(session, province, "ocs", &apply_policy_file(&file)).await?;
@@ -566,11 +573,16 @@ async fn set_up_province(
             create_product(session, province, &format!("accepts-draws-{scope}"), scope, Application::Lottery).await?;
         fixtures.products.push(SimProduct { draws: true, ..lottery });
     }
-    if let Some(staff) = staff {
-        staff.agree_terms().await?;
+    if !scenario.midnights_ms().is_empty() {
+        FinanceWorkload::new(session, province).agree_terms().await?;
     }
     if !province.is_national() {
-        fixtures.subscribers = create_subscribers(session, &number_plan(), province, subscribers).await?;
+        let count = scenario.workload.subscribers;
+        fixtures.subscribers = create_subscribers(session, &number_plan(), province, 0..count).await?;
+        if scenario.workload.turns_a_day > 0 {
+            let positions = CROWD_POSITION..CROWD_POSITION + count;
+            fixtures.subscribers.extend(create_subscribers(session, &number_plan(), province, positions).await?);
+        }
     }
     Ok(fixtures)
 }

@@ -6,7 +6,7 @@ use clap::{Args, Parser, Subcommand};
 
 use super::seeds::Seeds;
 use super::share::Share;
-use crate::scenario::{Scenario, named};
+use crate::scenario::{Scenario, named, swarm};
 
 /// Deterministic simulation of a whole deployment, in virtual time and with injected faults.
 #[derive(Debug, Parser)]
@@ -14,6 +14,7 @@ use crate::scenario::{Scenario, named};
     name = "mpss-sim",
     version,
     about,
+    args_override_self = true,
     after_help = "Exit codes: 0 passed, 1 violated, 2 inconclusive.\n\
                   The guide for testers is docs/how-to/simulating.md.",
     mut_subcommands(mpss_cli::with_local_paths)
@@ -59,9 +60,13 @@ pub(super) enum Command {
 /// Scenario and seeds to run.
 #[derive(Debug, Clone, Args)]
 pub(super) struct ScenarioOptions {
-    /// A scenario file, the name of a built-in scenario, or the number of a flow, such as 6.3.3
-    #[arg(default_value = DEFAULT_SCENARIO)]
+    /// A scenario file, the name of a built-in scenario, or the number of a flow, such as 6.3.3. With `swarm`, each
+    /// seed draws its own scenario
+    #[arg(default_value = swarm::NAME)]
     pub(super) scenario: String,
+    /// Features, policies and faults that every seed of `swarm` has, such as bank-card,disputes; `scenarios` lists them
+    #[arg(long = "with", value_name = "NAMES", value_delimiter = ',')]
+    pub(super) features: Vec<String>,
     /// Provinces, by code, such as 11,44,51; the national platform is always included
     #[arg(long, value_name = "CODES")]
     provinces: Option<String>,
@@ -82,18 +87,29 @@ pub(super) struct ScenarioOptions {
     calm: bool,
 }
 
-/// Name of the default scenario.
-pub(super) const DEFAULT_SCENARIO: &str = "everything";
+/// Name of the scenario whose keys all have their default values.
+pub(super) const EVERYTHING: &str = "everything";
 
 impl ScenarioOptions {
-    /// Returns `true` if the default scenario is selected.
-    pub(super) fn is_default(&self) -> bool {
-        self.scenario == DEFAULT_SCENARIO
+    /// Returns `true` if each seed draws its scenario, which is the default.
+    pub(super) fn is_swarm(&self) -> bool {
+        self.scenario == swarm::NAME
     }
 
-    /// Loads the scenario and applies the command-line overrides.
+    /// Loads the scenario and applies the command-line overrides. For `swarm`, it is that of seed 1.
     pub(super) fn scenario(&self) -> Result<Scenario, String> {
-        let mut scenario = if self.is_default() {
+        self.scenario_of(1)
+    }
+
+    /// Like [`Self::scenario`], for any seed.
+    pub(super) fn scenario_of(&self, seed: u64) -> Result<Scenario, String> {
+        let provinces = self.provinces.as_ref().map(|all| all.split(',').map(|code| code.trim().to_owned()).collect());
+        let constraints = swarm::Constraints { with: self.features.clone(), provinces, replicas: self.replicas };
+        let mut scenario = if self.is_swarm() {
+            swarm::draw(seed, &constraints).map_err(|error| error.to_string())?
+        } else if !self.features.is_empty() {
+            return Err(format!("--with: {} draws nothing; remove the option or the scenario", self.scenario));
+        } else if self.scenario == EVERYTHING {
             Scenario::default()
         } else if let Some(scenario) = named(&self.scenario) {
             scenario.map_err(|error| format!("{}: {error}", self.scenario))?
@@ -103,8 +119,8 @@ impl ScenarioOptions {
             })?;
             Scenario::parse(&text).map_err(|error| format!("{}: {error}", self.scenario))?
         };
-        if let Some(provinces) = &self.provinces {
-            scenario.topology.provinces = provinces.split(',').map(|code| code.trim().to_owned()).collect();
+        if let Some(provinces) = constraints.provinces {
+            scenario.topology.provinces = provinces;
         }
         if let Some(replicas) = self.replicas {
             scenario.topology.replicas = replicas;
@@ -129,6 +145,7 @@ impl ScenarioOptions {
     /// Returns the arguments that select the same scenario in a child process.
     pub(super) fn arguments(&self) -> Vec<String> {
         let mut arguments = vec![self.scenario.clone()];
+        arguments.extend((!self.features.is_empty()).then(|| format!("--with={}", self.features.join(","))));
         arguments.extend(self.provinces.as_ref().map(|provinces| format!("--provinces={provinces}")));
         arguments.extend(self.replicas.map(|replicas| format!("--replicas={replicas}")));
         arguments.extend(self.subscribers.map(|subscribers| format!("--subscribers={subscribers}")));
@@ -184,8 +201,8 @@ pub(super) struct SweepArguments {
     /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
-    /// Coverage without which the sweep is inconclusive: `all`, `attacks`, `month`, `service` or `nothing`
-    #[arg(long, default_value = "all", value_parser = ["all", "attacks", "month", "service", "nothing"])]
+    /// Coverage without which the sweep is inconclusive: `all`, `money`, `attacks`, `month`, `service` or `nothing`
+    #[arg(long, default_value = "all", value_parser = ["all", "money", "attacks", "month", "service", "nothing"])]
     pub(super) require: String,
     /// Write the summary of the sweep to this file, as JSON
     #[arg(long, value_name = "FILE")]
@@ -212,7 +229,7 @@ pub(super) struct TwiceArguments {
     #[arg(long, default_value = "1..5")]
     pub(super) seeds: Seeds,
     /// Another build of mpss-sim for the second run, such as a release build
-    #[arg(long, value_name = "BINARY")]
+    #[arg(long = "against", value_name = "BINARY")]
     pub(super) with: Option<PathBuf>,
     /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
@@ -290,4 +307,10 @@ pub(super) struct PinnedArguments {
 pub(super) struct ScenariosArguments {
     /// Print this scenario
     pub(super) name: Option<String>,
+    /// The seed whose scenario `swarm` prints
+    #[arg(long, default_value_t = 1)]
+    pub(super) seed: u64,
+    /// As for `run`
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub(super) with: Vec<String>,
 }

@@ -65,8 +65,8 @@ pub(super) fn run(args: &HuntArguments) -> Result<u8, String> {
 fn hunt_mutant(mutant: &str, args: &HuntArguments, jobs: usize) -> (String, bool) {
     let mut arguments = args.scenario_options.arguments();
     // Unless a scenario was named, use one that can trigger this mutant.
-    if args.scenario_options.is_default() {
-        mutants::scenario_of(mutant).clone_into(&mut arguments[0]);
+    if args.scenario_options.is_swarm() && args.scenario_options.features.is_empty() {
+        arguments.splice(..1, mutants::scenario_of(mutant).split(' ').map(str::to_owned));
     }
     arguments.push(format!("--mutant={mutant}"));
     let begun = real_time();

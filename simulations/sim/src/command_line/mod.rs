@@ -15,6 +15,7 @@ mod mutants;
 mod outputs;
 mod pinned;
 mod progress;
+mod reach;
 mod run_one;
 mod seeds;
 mod share;
@@ -49,7 +50,7 @@ pub fn run(arguments: Arguments, entropy: Entropy) -> ExitCode {
         Command::Pinned(args) => pinned::run(&args),
         Command::Country(args) => country::run(&args),
         Command::Http(args) => args.run(entropy),
-        Command::Scenarios(args) => text_output::scenarios(args.name.as_deref()),
+        Command::Scenarios(args) => text_output::scenarios(&args),
         Command::Faults => text_output::faults(),
         Command::Properties => text_output::properties(),
     };

@@ -2,38 +2,39 @@
 
 use mpss_mutants::Mutant;
 
-use super::arguments::DEFAULT_SCENARIO;
+use super::arguments::EVERYTHING;
 
 /// Returns the names of the mutants that the simulation can trigger; none without the cargo feature `mutants`.
 pub(super) fn names() -> Vec<&'static str> {
     Mutant::SIMULATED.iter().filter(|_| mpss_mutants::IS_AVAILABLE).map(|mutant| mutant.name()).collect()
 }
 
-/// Returns the built-in scenario that can trigger `mutant`.
+/// Returns the arguments that select a scenario that can trigger `mutant`.
 pub(super) fn scenario_of(mutant: &str) -> &'static str {
     match mutant {
-        "timeout-treated-as-decline"
-        | "unknown-not-reversed"
-        | "bet-awarded-twice"
-        | "awarded-bet-reversed"
-        | "recharge-credited-before-use"
-        | "bank-top-up-credited-early"
-        | "upp-order-paid-twice"
-        | "late-upp-payment-revives"
-        | "upp-not-notified" => "rails",
-        "ocs-credit-repeated" => "ocs",
-        "stock-outside-apply"
-        | "revealed-card-restocked"
-        | "ticket-checked-twice"
-        | "used-ticket-refunded"
-        | "bill-paid-twice"
-        | "any-bill-without-password"
-        | "bill-usage-not-restored" => "products",
-        "own-clock-trusted" | "incarnations-not-compared" | "isolated-leader-stays" | "corrupt-message-accepted" => {
-            "one-wrong-machine"
+        "timeout-treated-as-decline" | "unknown-not-reversed" => {
+            "swarm --replicas=1 --with=one-day,phone-bill,bank-card,ismp_loses,bank_loses,bank_late"
         }
-        "claimed-province-trusted" => "lying-province",
-        "claimed-replica-trusted" | "non-member-served" => "stolen-certificate",
+        "replacement-card-used" => "swarm --replicas=1 --with=one-day,bank-card,bank_loses,bank_late",
+        "bet-awarded-twice" | "awarded-bet-reversed" => "swarm --replicas=1 --with=one-day,awards",
+        "recharge-credited-before-use" => "swarm --replicas=1 --with=one-day,recharge-cards,recharge_loses",
+        "bank-top-up-credited-early" => "swarm --replicas=1 --with=one-day,bank-top-ups,bank_loses",
+        "upp-order-paid-twice" | "late-upp-payment-revives" | "upp-not-notified" => {
+            "swarm --replicas=1 --with=one-day,upp-orders,bank-card,bank_late"
+        }
+        "ocs-credit-repeated" => "ocs",
+        "stock-outside-apply" | "revealed-card-restocked" => "swarm --replicas=1 --with=one-day,pin-cards",
+        "ticket-checked-twice" | "used-ticket-refunded" => "swarm --replicas=1 --with=one-day,tickets",
+        "bill-paid-twice" | "any-bill-without-password" | "bill-usage-not-restored" => {
+            "swarm --replicas=1 --with=one-day,bills"
+        }
+        "code-pays-twice" => "swarm --replicas=1 --with=one-day,payment-codes",
+        "own-clock-trusted" => "swarm --replicas=3 --with=one-day,wrong_clock",
+        "incarnations-not-compared" => "swarm --replicas=3 --with=one-day,older_disk,second_copy",
+        "isolated-leader-stays" => "swarm --replicas=3 --with=one-day,deaf_leader",
+        "corrupt-message-accepted" => "swarm --replicas=3 --with=one-day,bit_flip_message",
+        "claimed-province-trusted" => "swarm --replicas=1 --with=one-day,lying_province",
+        "claimed-replica-trusted" | "non-member-served" => "swarm --replicas=3 --with=one-day,stolen_certificate",
         "cdr-lost-at-leader-change"
         | "cdr-file-number-twice"
         | "sale-cleared-before-delivery"
@@ -44,7 +45,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "day-chosen-by-requester" => "accounting",
         "bank-charge-not-posted" | "payout-instructed-twice" | "small-debit-taken-as-charge" => "month",
         "cold-treated-as-missing" | "cold-request-treated-as-new" | "proof-of-any-page" | "stale-row-recalled" => {
-            "cold-rows"
+            "swarm --replicas=1 --with=one-day,old-orders"
         }
         "journal-checksum-ignored"
         | "journal-damage-ends-file"
@@ -78,8 +79,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         "journal-index-not-rebuilt" => "lost-index",
         "sp-oversold" => "rush",
         "rail-oversold" => "slow-bank",
-        "code-pays-twice" | "replacement-card-used" => "all-parties",
-        _ => DEFAULT_SCENARIO,
+        _ => EVERYTHING,
     }
 }
 
@@ -87,18 +87,11 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
 /// one extra run.
 pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
     match mutant {
-        "replacement-card-used" => Some(24),
-        "stale-row-recalled" => Some(17),
         "torn-tail-truncated" => Some(16),
         "limit-outside-apply" => Some(11),
         "lease-read-by-deposed-leader" => Some(22),
         "late-debit-revives" => Some(8),
-        "recharge-credited-before-use" => Some(5),
-        "bank-top-up-credited-early" | "isolated-leader-stays" => Some(4),
-        "timeout-treated-as-decline" | "code-pays-twice" | "proof-of-any-page" => Some(3),
-        "late-upp-payment-revives" | "debit-at-wrong-province" | "snapshot-omits-requests" | "disk-reserve-ignored" => {
-            Some(2)
-        }
+        "debit-at-wrong-province" | "snapshot-omits-requests" | "disk-reserve-ignored" => Some(2),
         _ => None,
     }
 }
@@ -112,4 +105,22 @@ pub(super) fn enable(name: &str) -> Result<(), String> {
         Mutant::from_name(name).ok_or_else(|| format!("--mutant: {name:?} is none of {}", names().join(", ")))?;
     mutant.plant_in_process();
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::command_line::arguments::{Arguments, Command};
+
+    /// `hunt` would take a run that cannot start for a detection.
+    #[test]
+    fn every_mutant_has_a_valid_scenario() {
+        for mutant in Mutant::SIMULATED {
+            let words = ["mpss-sim", "run"].into_iter().chain(scenario_of(mutant.name()).split(' '));
+            let Command::Run(run) = Arguments::parse_from(words).command else { panic!("not a run") };
+            assert_eq!(run.scenario_options.scenario().err(), None, "{}", mutant.name());
+        }
+    }
 }

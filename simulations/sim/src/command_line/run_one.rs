@@ -20,7 +20,7 @@ pub(super) fn run(args: &RunArguments, entropy: Entropy) -> Result<u8, String> {
             tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr).with_ansi(false);
         subscriber.without_time().init();
     }
-    let scenario = args.scenario_options.scenario()?;
+    let scenario = args.scenario_options.scenario_of(args.seed.unwrap_or(1))?;
     let seed = args.seed.or(scenario.seed).unwrap_or(1);
     outputs::check("--record", args.record.as_deref())?;
     outputs::check("--html", args.html.as_deref())?;
@@ -30,6 +30,9 @@ pub(super) fn run(args: &RunArguments, entropy: Entropy) -> Result<u8, String> {
             return Err("--export: the scenario has no section [month]".to_owned());
         }
         std::fs::create_dir_all(dir).map_err(|error| format!("--export {}: {error}", dir.display()))?;
+    }
+    if args.scenario_options.is_swarm() && !args.print_json {
+        print!("{}", text_output::format_drawn(&scenario));
     }
     let recorded = args.record.is_some() || args.html.is_some();
     let plan = RunPlan { scenario, seed, recorded, echo: args.echo, export: args.export.clone() };

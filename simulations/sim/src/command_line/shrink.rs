@@ -57,7 +57,7 @@ pub(super) fn run(args: &ShrinkArguments) -> Result<u8, String> {
     if let Some(mutant) = &args.mutant {
         mutants::enable(mutant)?;
     }
-    let scenario = args.scenario_options.scenario()?;
+    let scenario = args.scenario_options.scenario_of(args.seed)?;
     outputs::check("--to", Some(&args.to))?;
     let failing = FailingRun {
         scenario: &scenario,

@@ -4,22 +4,29 @@ use super::arguments::SweepArguments;
 use super::child_process::{self, Outcome};
 use super::ending::Ending;
 use super::progress::Progress;
+use super::reach::{MONEY_PREFIX, Reach};
 use super::{outputs, shrink, text_output};
 use crate::record::RunResult;
 use crate::report::sweep::SweepSummary;
 use crate::report::{json, junit, sweep_html};
-use crate::scenario::{FaultKind, Scenario};
+use crate::scenario::{FaultKind, Scenario, swarm};
 use crate::tally::{ATTACK_PREFIX, MONTH_PREFIX, SERVICE_PREFIX};
 use crate::world::clock::BEGIN_MS;
 
 /// Returns the coverage items and the scenario's kinds of faults that never occurred.
-fn missed(summary: &SweepSummary, scenario: &Scenario) -> Vec<String> {
+fn missed(summary: &SweepSummary, scenario: &Scenario, is_swarm: bool) -> Vec<String> {
     // The coverage items need the random workload.
-    let items = summary.never_seen().into_iter().filter(|_| !scenario.has_only_steps()).map(str::to_owned);
-    let rules = scenario.faults.effective_rules(scenario.machines());
-    let was_injected = |kind: FaultKind| summary.counts.contains_key(&format!("fault: {kind}"));
-    let faults = rules.iter().map(|rule| rule.kind).filter(|kind| !was_injected(*kind));
-    items.chain(faults.map(|kind| format!("fault {kind}"))).collect()
+    let mut missed: Vec<String> =
+        summary.never_seen().into_iter().filter(|_| !scenario.has_only_steps()).map(str::to_owned).collect();
+    let mut kinds: Vec<FaultKind> =
+        scenario.faults.effective_rules(scenario.machines()).iter().map(|rule| rule.kind).collect();
+    if is_swarm {
+        missed.extend(Reach(&summary.counts).missed());
+        kinds = swarm::drawn_kinds().collect();
+    }
+    kinds.retain(|kind| !summary.counts.contains_key(&format!("fault: {kind}")));
+    missed.extend(kinds.iter().map(|kind| format!("fault {kind}")));
+    missed
 }
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
@@ -62,9 +69,10 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     outputs::write("--html", args.html.as_deref(), || sweep_html::page(&summary))?;
     // A sweep that stopped early is not expected to reach its coverage.
     let is_complete = failed.is_none() || args.keep_going;
-    let missed = if is_complete { missed(&summary, &scenario) } else { Vec::new() };
+    let missed = if is_complete { missed(&summary, &scenario, args.scenario_options.is_swarm()) } else { Vec::new() };
     let (required, optional): (Vec<_>, Vec<_>) = missed.into_iter().partition(|item| match args.require.as_str() {
         "all" => true,
+        "money" => item.starts_with(MONEY_PREFIX),
         "attacks" => item.starts_with(ATTACK_PREFIX),
         "month" => item.starts_with(MONTH_PREFIX),
         "service" => item.starts_with(SERVICE_PREFIX),
@@ -82,6 +90,7 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
         }
         if let Some(dir) = args.shrink_to.as_ref().filter(|_| record.result == RunResult::Violated) {
             let file = dir.join(format!("{}-{seed}.toml", scenario.name));
+            let scenario = args.scenario_options.scenario_of(*seed)?;
             let runs = shrink::DEFAULT_RUNS;
             let failing = shrink::FailingRun { scenario: &scenario, seed: *seed, mutant: None, runs, jobs: args.jobs };
             shrink::shrink(failing, &file)?;
@@ -91,6 +100,9 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     let unstarted = args.seeds.count() - summary.seeds.len() as u64;
     if unstarted > 0 {
         ending = ending.omitting(format!("{unstarted} seeds after the failure; --keep-going runs them"));
+    }
+    if args.scenario_options.is_swarm() {
+        ending = ending.omitting_all("reached without moving money", Reach(&summary.counts).without_effect());
     }
     Ok(ending.omitting_all("required, and not covered", required).omitting_all("not covered", optional).print())
 }
@@ -128,5 +140,5 @@ fn format_summary(summary: &SweepSummary) -> String {
         virtual_ms / run_ms.max(1),
     );
     let coverage = if seen.is_empty() { String::new() } else { text_output::row("coverage", &seen.join("\n")) };
-    [text_output::row("time", &time), text_output::format_counts(&counts), coverage].concat()
+    [text_output::row("time", &time), text_output::format_counts(&counts), coverage, Reach(&counts).rows()].concat()
 }

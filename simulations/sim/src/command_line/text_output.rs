@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use mpss_cli::{Align, Printer, Table};
 use mpss_steps::report::step_lines;
 
+use super::arguments::{EVERYTHING, ScenariosArguments};
 use super::ending::Ending;
 use super::exit_code::PASSED;
 use crate::oracle;
 use crate::record::Record;
-use crate::scenario::{FaultKind, Scenario, built_in, named};
+use crate::scenario::{FaultKind, Scenario, built_in, named, swarm};
 use crate::steps::STEPS_PROPERTY;
-use crate::tally::MODEL_SKIPPED_PREFIX;
+use crate::tally::{ACCEPTED_PREFIX, MODEL_SKIPPED_PREFIX, MOVED_PREFIX};
 
 /// Number of event log lines shown with a violation.
 const CONTEXT_LINES: usize = 40;
@@ -41,8 +42,11 @@ pub(super) fn row(name: &str, what: &str) -> String {
 pub(super) fn format_counts(counts: &BTreeMap<String, u64>) -> String {
     let mut groups: [Vec<String>; GROUPS.len()] = Default::default();
     let mut others = Vec::new();
-    // The ending lists what the model did not compare.
-    for (name, times) in counts.iter().filter(|(name, times)| **times > 0 && !name.starts_with(MODEL_SKIPPED_PREFIX)) {
+    // The ending and the rows of a sweep summarize these.
+    let is_shown = |name: &str| {
+        ![MODEL_SKIPPED_PREFIX, ACCEPTED_PREFIX, MOVED_PREFIX].iter().any(|prefix| name.starts_with(prefix))
+    };
+    for (name, times) in counts.iter().filter(|(name, times)| **times > 0 && is_shown(name)) {
         match GROUPS.iter().position(|(_, prefix)| name.starts_with(*prefix)) {
             Some(index) => groups[index].push(format!("{} {times}", &name[GROUPS[index].1.len()..])),
             None => others.push(format!("{name} {times}")),
@@ -63,6 +67,15 @@ pub(super) fn list(name: &str, items: &[String]) -> String {
         }
     }
     lines.iter().enumerate().map(|(index, line)| row(if index == 0 { name } else { "" }, line)).collect()
+}
+
+/// Formats what a seed of the swarm has drawn, except for its faults, which the summary counts.
+pub(super) fn format_drawn(scenario: &Scenario) -> String {
+    let topology = &scenario.topology;
+    let mut items =
+        vec![format!("provinces {}", topology.provinces.join(" ")), format!("replicas {}", topology.replicas)];
+    items.extend(scenario.description.split(", ").map(str::to_owned));
+    list("drawn", &items)
 }
 
 /// Prints the summary of a run and its ending, and returns the exit code.
@@ -97,19 +110,28 @@ pub(super) fn format_record(record: &Record) -> String {
 }
 
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn scenarios(name: Option<&str>) -> Result<u8, String> {
-    match name {
-        Some("everything") => print!("{}", Scenario::default().to_toml()),
+pub(super) fn scenarios(args: &ScenariosArguments) -> Result<u8, String> {
+    match args.name.as_deref() {
+        Some(swarm::NAME) => {
+            let constraints = swarm::Constraints { with: args.with.clone(), ..swarm::Constraints::default() };
+            print!("{}", swarm::draw(args.seed, &constraints).map_err(|error| error.to_string())?.to_toml());
+        }
+        Some(EVERYTHING) => print!("{}", Scenario::default().to_toml()),
         Some(name) => {
             let (_, text) =
                 built_in().find(|(known, _)| *known == name).ok_or_else(|| format!("{name}: no such scenario"))?;
             print!("{text}");
         }
         None => {
-            println!("{:<24} {}", "everything", Scenario::default().description);
+            println!("{:<24} {}", swarm::NAME, swarm::DESCRIPTION);
+            println!("{EVERYTHING:<24} {}", Scenario::default().description);
             for (name, _) in built_in() {
                 let about = named(name).and_then(Result::ok).map(|scenario| scenario.description).unwrap_or_default();
                 println!("{name:<24} {about}");
+            }
+            println!("\nswarm draws from these, and --with fixes any of them:");
+            for (group, names) in swarm::choices() {
+                print!("{}", list(group, &names.into_iter().map(str::to_owned).collect::<Vec<_>>()));
             }
         }
     }

@@ -31,7 +31,7 @@ pub(super) fn run(args: &TwiceArguments) -> Result<u8, String> {
         }
         failure.is_none()
     });
-    let with = args.with.as_ref().map(|binary| format!(" --with={}", binary.display())).unwrap_or_default();
+    let with = args.with.as_ref().map(|binary| format!(" --against={}", binary.display())).unwrap_or_default();
     let command = |seeds: String| format!("mpss-sim twice {} --seeds={seeds}{with}", arguments.join(" "));
     let ending = if let Some((seed, what)) = failure {
         progress.end_line();

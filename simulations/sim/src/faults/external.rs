@@ -5,6 +5,9 @@ use crate::external::{LinkFaults, Peer};
 use crate::scenario::{FaultKind, Injection};
 use crate::tally::IDLE_FAULTS;
 
+/// Interval between two checks for the first request, in ms.
+const POLL_MS: u64 = 100;
+
 impl Injector {
     pub(super) async fn inject_external_fault(&mut self, injection: &Injection) {
         use FaultKind as K;
@@ -37,6 +40,9 @@ impl Injector {
         };
         let fault = link.inject(profile);
         let span = self.begin_span(injection, name, injection.strength.to_string());
+        while self.awaits_requests && !link.has_met_request(fault) && !*self.healed.borrow() {
+            self.wait(POLL_MS).await;
+        }
         self.wait(injection.lasts_ms).await;
         if !link.has_met_request(fault) {
             self.country.tally().count(IDLE_FAULTS);

@@ -25,6 +25,7 @@ mod impostors;
 mod machines;
 mod network;
 mod operator;
+mod repairs;
 mod supervisor;
 
 pub use supervisor::Supervisor;
@@ -52,6 +53,8 @@ pub(crate) struct Injector {
     subscribers: Arc<Vec<SimSubscriber>>,
     /// For each province, the one machine whose clock may be wrong by days.
     wrong_clocks: Arc<Mutex<BTreeMap<ProvinceId, String>>>,
+    /// Whether the duration of a fault of a link counts from its first request.
+    awaits_requests: bool,
     /// Gets a message when the fault takes effect.
     begun: Option<mpsc::UnboundedSender<()>>,
 }
@@ -77,9 +80,15 @@ impl Faults {
             spans: Arc::default(),
             subscribers: Arc::new(movers),
             wrong_clocks: Arc::default(),
+            awaits_requests: false,
             begun: None,
         };
         Self { injector, running: JoinSet::new(), healed }
+    }
+
+    /// Makes the duration of each later fault of a partner's link count from the first request that meets it.
+    pub fn await_requests(&mut self) {
+        self.injector.awaits_requests = true;
     }
 
     /// Starts a fault in its own task. `number` selects its random stream.
@@ -209,6 +218,8 @@ impl Injector {
             FaultKind::TaskPanic => self.panic_in_task(&injection),
             FaultKind::SiteLost => Box::pin(self.lose_site(&injection)).await,
             FaultKind::Restore => Box::pin(self.restore(&injection)).await,
+            FaultKind::LongCut => Box::pin(self.cut_for_a_week(&injection)).await,
+            FaultKind::PositionsCorrected => Box::pin(self.correct_positions(&injection)).await,
             FaultKind::CrashAtWork => self.crash_at_work(&injection).await,
             FaultKind::LyingProvince => self.forge_peer_requests(&injection).await,
             FaultKind::StolenCertificate => self.forge_proposals(&injection).await,

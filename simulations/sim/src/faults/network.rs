@@ -100,7 +100,7 @@ impl Injector {
         self.end_span(span);
     }
 
-    async fn cut_province(&mut self, injection: &Injection, province: ProvinceId) {
+    pub(super) async fn cut_province(&mut self, injection: &Injection, province: ProvinceId) {
         let (inside, outside): (Vec<_>, Vec<_>) =
             self.country.names().into_iter().partition(|name| province_of(name) == Some(province));
         let links = inside.iter().flat_map(|one| outside.iter().map(move |other| (one.clone(), other.clone())));

@@ -11,6 +11,7 @@ use mpss_domain::support::disputes::{Dispute, DisputeEvent, DisputeParty, Disput
 use mpss_domain::{Money, OrderId, RefundId};
 
 use super::dispute_progress::{claims, final_states};
+use super::rests::{Rest, Rests};
 use super::{FinalState, Observation, Property};
 
 /// The money of one order, according to the journals of all provinces.
@@ -30,6 +31,7 @@ struct Movements {
 #[derive(Default)]
 pub(super) struct DisputeRefunds {
     orders: BTreeMap<OrderId, Movements>,
+    rests: Rests,
 }
 
 /// Returns the highest amount that the buyer has been awarded. A later decision takes nothing back.
@@ -100,6 +102,10 @@ impl Property for DisputeRefunds {
         let Observation::Applied { entry, first: true, .. } = *seen else { return Vec::new() };
         let mut violations = Vec::new();
         for record in entry.journal {
+            if let Some(Rest::Returned { order, amount }) = self.rests.follow(&record.body, entry.state) {
+                self.of(order).paid -= amount;
+                continue;
+            }
             match &record.body {
                 JournalBody::Posted { reason, statement: Some(line), .. } => match *reason {
                     PostingReason::Purchase(order) => self.of(order).paid -= line.amount,

@@ -8,6 +8,7 @@ use mpss_domain::command::PaymentKind;
 use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
 use mpss_domain::{AccountId, BusinessDay, Command, LogTime, Money, OrderId, Outcome, State, TopUpId, TransferId};
 
+use super::rests::{Rest, Rests};
 use super::{Observation, Property};
 
 /// Purpose of a debit.
@@ -35,6 +36,7 @@ pub(super) struct Limits {
     days: BTreeMap<(AccountId, DebitId), (BusinessDay, Money)>,
     /// Orders that pay bills, which have separate limits.
     bills: BTreeSet<OrderId>,
+    rests: Rests,
 }
 
 impl Account {
@@ -143,6 +145,14 @@ impl Property for Limits {
             }
         }
         for record in entry.journal {
+            let rest = self.rests.follow(&record.body, entry.state);
+            // The usage falls with the charge, before the rest has reached the payer.
+            if let Some(Rest::Due { order, account, amount }) = rest
+                && let Some((day, debit)) = self.days.get_mut(&(account, DebitId::Order(order)))
+            {
+                *debit -= amount;
+                *self.accounts.entry(account).or_default().used.entry(*day).or_default() -= amount;
+            }
             match &record.body {
                 JournalBody::Posted { reason, statement: Some(line), .. } => {
                     let day = record.at.business_day();
@@ -158,8 +168,10 @@ impl Property for Limits {
                         PostingReason::TopUp(top_up) => entry.state.bank_top_up(*top_up).map(|row| row.at),
                         _ => None,
                     };
-                    let moved = self.moved(entry.state, id, (day, decided), reason, line.amount);
-                    violations.extend(moved.map(|what| format!("{machine}: account {id}: {what}")));
+                    if rest.is_none() {
+                        let moved = self.moved(entry.state, id, (day, decided), reason, line.amount);
+                        violations.extend(moved.map(|what| format!("{machine}: account {id}: {what}")));
+                    }
                     let account = self.accounts.entry(id).or_default();
                     if entry.state.link(id).is_some() {
                         // The balance of an external account is unknown.

@@ -54,6 +54,7 @@ mod log_ids;
 mod log_time;
 mod milestones;
 mod money;
+pub(crate) mod money_commands;
 pub(crate) mod month;
 mod one_debit;
 mod payment_codes;
@@ -63,6 +64,7 @@ mod recharges;
 pub(crate) mod recovery;
 mod registry;
 mod replay;
+mod rests;
 mod reversals;
 mod sms;
 mod sp_work;
@@ -79,6 +81,8 @@ pub(crate) mod work;
 pub(crate) use registry::all_properties;
 pub use registry::{catalogue, is_idle};
 
+/// Stands in place of a clause when the simulator has failed, not the product.
+pub(crate) const SIMULATOR: &str = "the simulator";
 /// Maximum number of event log lines shown with a violation.
 const CONTEXT_LINES_MAX: usize = 60;
 

@@ -88,10 +88,9 @@ impl Property for Money {
                     SpPayable(_) | DueToUpp | PrizePool(_) | AwardsPending | AwardsWaiting | TaxPayable => {
                         owed -= debit
                     }
-                    // Amounts that providers have collected or must return, and payments from SPs.
-                    AgentCash | CashInTransit | RailHeld(_) | RailClearing(_) | RailReturning(_) | Suspense => {
-                        cash += debit
-                    }
+                    // Amounts that providers have collected or must return, payments from SPs, and imported balances.
+                    AgentCash | Migration | CashInTransit | RailHeld(_) | RailClearing(_) | RailReturning(_)
+                    | Suspense => cash += debit,
                     CorporatePrepaid(_) | CorporateBonus(_) => owed -= debit,
                     // Bills that companies still have to pay, and the part that the operator pays for them.
                     CorporateReceivable(_) | BonusExpense => cash += debit,

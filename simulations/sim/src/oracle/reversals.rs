@@ -7,13 +7,12 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{Money, OrderId, OrderStatus, PaymentId, State};
 
 use super::accounting::doubts::in_doubt;
+use super::rests::{Rest, Rests};
 use super::{FinalState, Observation, Property, captured_amount};
 
 #[derive(Debug, Default)]
 struct Payment {
     debited: Money,
-    /// The part of a hold that was not captured and is not yet released.
-    uncaptured: Money,
     reversed: Option<Money>,
     refunded: Money,
 }
@@ -22,6 +21,7 @@ struct Payment {
 pub(super) struct Reversals {
     /// Payments according to the wallet postings of all provinces.
     payments: BTreeMap<OrderId, Payment>,
+    rests: Rests,
 }
 
 impl Property for Reversals {
@@ -37,6 +37,10 @@ impl Property for Reversals {
         let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
         let mut violations = Vec::new();
         for record in entry.journal {
+            if let Some(Rest::Returned { order, amount }) = self.rests.follow(&record.body, entry.state) {
+                self.payments.entry(order).or_default().debited -= amount;
+                continue;
+            }
             let JournalBody::Posted { reason, statement: Some(line), .. } = &record.body else { continue };
             let (PostingReason::Purchase(order) | PostingReason::Reversal(order) | PostingReason::Refund(order, _)) =
                 *reason
@@ -44,18 +48,11 @@ impl Property for Reversals {
                 continue;
             };
             let payment = self.payments.entry(order).or_default();
-            if let Some(captured) = captured_amount(&record.body) {
-                payment.uncaptured = payment.debited - captured;
-                if payment.uncaptured.is_negative() {
-                    violations.push(format!("{province}: {order} held {} and captured {captured}", payment.debited));
-                }
+            if let Some(captured) = captured_amount(&record.body).filter(|captured| *captured > payment.debited) {
+                violations.push(format!("{province}: {order} held {} and captured {captured}", payment.debited));
             }
             match reason {
                 PostingReason::Purchase(_) => payment.debited -= line.amount,
-                PostingReason::Reversal(_) if line.amount.is_positive() && line.amount == payment.uncaptured => {
-                    payment.debited -= line.amount;
-                    payment.uncaptured = Money::ZERO;
-                }
                 PostingReason::Reversal(_) if payment.reversed.is_some() => {
                     violations.push(format!("{province}: {order} was reversed twice"));
                 }

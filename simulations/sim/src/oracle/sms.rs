@@ -69,6 +69,19 @@ impl Property for SmsDelivery {
                 {
                     continue;
                 }
+                // An SMS about a wallet whose owner has left the number would reach its next owner.
+                JournalBody::Posted { statement: Some(line), .. }
+                    if entry.state.former_owner_of(line.account).is_some() =>
+                {
+                    continue;
+                }
+                // An import changes nothing for the subscriber, so neither the balance nor the opening has an SMS.
+                JournalBody::Posted { reason: PostingReason::OpeningBalance(_), statement: Some(line), .. } => {
+                    if let Some(account) = entry.state.account(line.account) {
+                        *owed.entry(account.msisdn).or_default() -= 1;
+                    }
+                    continue;
+                }
                 JournalBody::Posted { statement: Some(line), .. } => line.account,
                 // An SMS about the end of a line would reach the number's next owner.
                 JournalBody::AccountChanged { account, change: AccountChange::Closed }

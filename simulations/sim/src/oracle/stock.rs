@@ -82,7 +82,9 @@ impl Stock {
         let cards = state.cards_of(id).map(|cards| i64::try_from(cards.len()).unwrap_or(i64::MAX));
         let right = match order.status {
             OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => cards == Some(pieces),
-            OrderStatus::Declined | OrderStatus::Reversing | OrderStatus::Reversed => cards.is_none(),
+            OrderStatus::Declined | OrderStatus::Expired | OrderStatus::Reversing | OrderStatus::Reversed => {
+                cards.is_none()
+            }
             _ => cards == Some(i64::from(order.quantity)),
         };
         (!right).then(|| format!("{id} is {} and should have {pieces} cards, but has {cards:?}", order.status.name()))

@@ -214,9 +214,20 @@ kinds! {
     /// A province's backup stops, and when the fault ends all its machines are lost. It is restored and opened. From
     /// then on, only the properties that survive a rollback are checked. Needs a rule.
     Restore "restore" Province every 40_000 lasts 500..25_000 strength 0..0;
+    /// A province is cut off, and after the duration more than a week passes. Staff then resolve the transfers that wait
+    /// for it. Needs a rule, and a scenario without other days.
+    LongCut "long_cut" Province every 60_000 lasts 2_000..4_000 strength 0..0;
+    /// After a restore, the national platform and a province correct their position by hand (strength: fen). Needs a rule.
+    PositionsCorrected "positions_corrected" Nation every 60_000 lasts 0..0 strength 1..1_000;
 }
 
 impl FaultKind {
+    /// Returns `true` for a fault of the link to SPs, the SMSC, the ISMP, the bank, the recharge platform or the UPP.
+    #[must_use]
+    pub fn is_of_link(self) -> bool {
+        matches!(self.name().split_once('_'), Some(("sp" | "smsc" | "ismp" | "bank" | "recharge" | "upp", _)))
+    }
+
     /// Returns `true` if the kind is injected by default. Attacks, bugs, disasters, faults that need a day cut and faults
     /// of all disks are not.
     #[must_use]
@@ -236,6 +247,8 @@ impl FaultKind {
                 | Self::TaskPanic
                 | Self::SiteLost
                 | Self::Restore
+                | Self::LongCut
+                | Self::PositionsCorrected
         )
     }
 }

@@ -15,6 +15,7 @@ mod injections;
 mod month;
 mod named;
 mod source;
+pub mod swarm;
 mod target;
 
 pub use compliance::Compliance;
@@ -37,6 +38,9 @@ const SECONDS_MAX: u64 = 7 * 86_400;
 /// Maximum number of subscribers per province.
 pub(crate) const SUBSCRIBERS_MAX: usize = 10_000;
 
+/// Maximum number of turns of a subscriber on one of several business days.
+const TURNS_A_DAY_MAX: u32 = 1_000;
+
 /// Maximum number of random faults during the steps.
 const STEP_FAULTS_MAX: u32 = 1_000;
 
@@ -56,6 +60,9 @@ pub struct Scenario {
     /// Default seed; the command line overrides it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
+    /// A policy file, which every province applies before it opens accounts.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub policy: String,
     /// The provinces and their replicas.
     pub topology: Topology,
     /// Day cuts during the run.
@@ -157,6 +164,9 @@ pub struct Workload {
     pub seconds: u64,
     /// Number of subscribers per province.
     pub subscribers: usize,
+    /// Beside a section of whole business days: the turns that as many further subscribers take on each of its first three
+    /// days. With 0, that section replaces the random workload.
+    pub turns_a_day: u32,
     /// Minimum and maximum think time between two actions of a subscriber, in ms.
     pub pause_ms: [u64; 2],
     /// Share of requests that are sent twice, in parts per million.
@@ -205,6 +215,7 @@ impl Default for Workload {
         Self {
             seconds: 60,
             subscribers: 6,
+            turns_a_day: 0,
             pause_ms: [50, 1_500],
             twice_ppm: 60_000,
             hot_sp_ppm: 300_000,
@@ -224,6 +235,9 @@ pub struct Faults {
     pub defaults: bool,
     /// Kinds to exclude from [`Self::defaults`].
     pub without: Vec<FaultKind>,
+    /// Whether the duration of a fault of a partner's link counts from the first request that meets it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_requests: bool,
     /// Number of random faults that each start during a step.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub during_steps: Option<u32>,
@@ -237,7 +251,14 @@ pub struct Faults {
 
 impl Default for Faults {
     fn default() -> Self {
-        Self { defaults: true, without: Vec::new(), during_steps: None, rules: Vec::new(), injections: None }
+        Self {
+            defaults: true,
+            without: Vec::new(),
+            awaits_requests: false,
+            during_steps: None,
+            rules: Vec::new(),
+            injections: None,
+        }
     }
 }
 
@@ -299,6 +320,7 @@ impl Default for Scenario {
             description: "three provinces and the national platform, every kind of fault at its default rate"
                 .to_owned(),
             seed: None,
+            policy: String::new(),
             topology: Topology::default(),
             calendar: Days::default(),
             month: None,
@@ -427,6 +449,7 @@ impl Scenario {
             && self.topology.ocs.is_empty()
             && self.midnights_ms().is_empty()
             && !self.has_own_days()
+            && !self.name.starts_with(swarm::NAME)
             && (self.steps.is_empty() || self.script().is_ok_and(|script| script.uses_only_wallets()))
     }
 
@@ -485,7 +508,9 @@ impl Scenario {
         }
         self.calendar.check()?;
         if let Some(month) = &self.month {
-            month.days().ok_or_else(|| invalid("month.period", "a month from 2026-02 on"))?;
+            month
+                .days()
+                .ok_or_else(|| invalid("month.period", "a month from 2026-02 on, with at least `last_days` days"))?;
             range("month.amount_fen", month.amount_fen.map(u64::from), 1)?;
         }
         if let Some(section) = &self.customer_service {
@@ -523,6 +548,14 @@ impl Scenario {
                 _ => "compliance",
             };
             return Err(invalid(section, "needs attacks = \"none\", and no calendar, steps or upp_accounts"));
+        }
+        if self.workload.turns_a_day > if self.has_own_days() { TURNS_A_DAY_MAX } else { 0 } {
+            let reason =
+                format!("0 to {TURNS_A_DAY_MAX}, beside [month], [customer_service], [corporate] or [compliance]");
+            return Err(invalid("workload.turns_a_day", reason));
+        }
+        if !self.policy.is_empty() && self.has_only_steps() {
+            return Err(invalid("policy", "needs the random workload; set workload.subscribers"));
         }
         if !self.workload.attacks.is_at_most_basic() && !self.midnights_ms().is_empty() {
             return Err(invalid("workload.attacks", "attacks need a single day; remove calendar.midnights_ms"));

@@ -10,6 +10,12 @@ use serde::{Deserialize, Serialize};
 pub struct Month {
     /// The month, from `2026-02` on.
     pub period: String,
+    /// Number of days at the end of the month that have business; all by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_days: Option<u32>,
+    /// Whether staff also return a stray receipt, reverse a journal entry, and record payouts by hand.
+    #[serde(default)]
+    pub has_corrections: bool,
     /// Number of days after the month within which everything must be paid.
     pub run_off_days_max: u16,
     /// The transactions of each day, in order.
@@ -75,6 +81,7 @@ impl Month {
     pub fn days(&self) -> Option<(BusinessDay, BusinessDay)> {
         let first = format!("{}-01", self.period).parse::<BusinessDay>().ok().filter(|day| day.month() > 202_601)?;
         let last = (first.0..).map(BusinessDay).find(|day| day.next().month() != first.month())?;
-        Some((first, last))
+        let start = self.last_days.map_or(Some(first.0), |days| (last.0 + 1).checked_sub(days))?;
+        (first.0..=last.0).contains(&start).then_some((BusinessDay(start), last))
     }
 }

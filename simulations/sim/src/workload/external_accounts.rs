@@ -110,7 +110,7 @@ impl SubscriberWorkload {
     }
 
     /// Has the bank request a binding, and confirms it with the code from the SMS.
-    async fn bind_card(&mut self, key: &str, random: &SeededRandom) -> bool {
+    pub(super) async fn bind_card(&mut self, key: &str, random: &SeededRandom) -> bool {
         let msisdn: Msisdn = self.me.msisdn.parse().expect("a number");
         let mode = if random.chance(500_000) { "real_time" } else { "pre_freeze" };
         let body = BankBindRequest {

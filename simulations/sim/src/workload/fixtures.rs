@@ -1,5 +1,7 @@
 //! Test data of a run: products on sale, and subscribers by province.
 
+use std::ops::Range;
+
 use mpss_client::{OpenAccountRequest, ProductRequest, Request, endpoints};
 use mpss_core::amount::yuan;
 use mpss_domain::products::Application;
@@ -57,6 +59,25 @@ pub struct Fixtures {
     pub subscribers: Vec<SimSubscriber>,
 }
 
+impl Fixtures {
+    /// Moves all but the first `count` subscribers of each province to new fixtures with all products, and keeps only the
+    /// busiest products.
+    pub(crate) fn split_off(&mut self, count: usize) -> Self {
+        let mut rest = Self { products: self.products.clone(), subscribers: Vec::new() };
+        self.products.clear();
+        for product in &rest.products {
+            if !self.products.iter().any(|kept| kept.province == product.province && kept.scope == product.scope) {
+                self.products.push(product.clone());
+            }
+        }
+        for subscriber in std::mem::take(&mut self.subscribers) {
+            let kept = self.subscribers.iter().filter(|kept| kept.home == subscriber.home).count();
+            if kept < count { &mut self.subscribers } else { &mut rest.subscribers }.push(subscriber);
+        }
+        rest
+    }
+}
+
 /// Sends a request as a built-in user with the permission, until it has a response. A refusal is an error.
 pub(crate) async fn post_expecting_success<T>(
     session: &ApiSession,
@@ -97,7 +118,7 @@ pub async fn create_product(
     Ok(SimProduct { product, sp, machine: None, province, scope, application, draws: false })
 }
 
-/// Opens and funds the virtual accounts of `subscribers` subscribers of a province, here or at the UPP.
+/// Opens and funds the virtual accounts of the numbers at these positions in a province, here or at the UPP.
 ///
 /// # Errors
 /// Returns an error if a request is refused or gets no response.
@@ -105,10 +126,10 @@ pub async fn create_subscribers(
     session: &ApiSession,
     plan: &NumberPlan,
     home: ProvinceId,
-    subscribers: usize,
+    positions: Range<usize>,
 ) -> Result<Vec<SimSubscriber>, String> {
     let mut created = Vec::new();
-    for msisdn in subscribers_of(plan, home).take(subscribers) {
+    for msisdn in subscribers_of(plan, home).take(positions.end).skip(positions.start) {
         let at_upp = session.country().plan().upp_accounts.contains(&home);
         if at_upp {
             session.country().rails().upp().open_account(msisdn);

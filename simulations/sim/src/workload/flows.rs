@@ -36,6 +36,10 @@ macro_rules! flows {
             pub const fn weight(&self, flow: Flow) -> u32 {
                 match flow { $(Flow::$name => self.$word,)* }
             }
+
+            pub(crate) const fn weight_mut(&mut self, flow: Flow) -> &mut u32 {
+                match flow { $(Flow::$name => &mut self.$word,)* }
+            }
         }
     };
 }
@@ -109,6 +113,16 @@ flows! {
     Repeat repeat = 0;
     /// A faulty node proposes a wrong proof for an evicted order, of which one fen is then refunded.
     Forgery forgery = 0;
+    /// Confirms an SP's charge or reservation by SMS. The SP charges all or part of a reservation, or releases it.
+    SpCharge sp_charge = 0;
+    /// Disputes an order, until the SP accepts or the buyer withdraws.
+    Dispute dispute = 0;
+    /// Has staff refund several orders with one approval.
+    Incident incident = 0;
+    /// A newcomer opens a wallet and buys, and then closes it, withdraws, or loses the line and claims the balance.
+    Leave leave = 0;
+    /// Staff import a subscriber with a balance from another system.
+    Import import = 0;
 }
 
 impl FlowWeights {

@@ -2,6 +2,7 @@
 //! turn without affecting the others.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,8 +11,8 @@ use mpss_client::{
     AwardPolicyDocument, ChangeAccountRequest, CreateAwardRequest, OrderResponse, PlaceOrderRequest, Request, endpoints,
 };
 use mpss_core::amount::yuan;
-use mpss_domain::ProvinceId;
 use mpss_domain::products::Application;
+use mpss_domain::{ProvinceId, State};
 use mpss_runtime::{Clock, Random};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -34,6 +35,10 @@ const PRIZE_MAX: i64 = 2_000;
 const FUND: i64 = 10_000;
 /// Number of concurrent purchases in the flow `racing`.
 const RACERS: usize = 4;
+
+/// Interval between two reads of a leader's state, and their maximum number.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const POLLS_MAX: u32 = 100;
 
 /// Parameters of a subscriber's workload.
 #[derive(Debug, Clone)]
@@ -66,7 +71,7 @@ pub(super) struct SubscriberWorkload {
     /// Proofs collected for the subscriber's evicted orders.
     pub(super) proofs: Vec<mpss_domain::cold::Proof>,
     /// SP of each order.
-    sold_by: BTreeMap<String, String>,
+    pub(super) sold_by: BTreeMap<String, String>,
     /// Province, idempotency key and request of the last purchase.
     last: Option<(ProvinceId, String, Request<OrderResponse>)>,
     /// Whether the subscriber has a phone bill account, and a bank account.
@@ -93,49 +98,68 @@ pub async fn run_subscriber(
     rules: WorkloadOptions,
     until: Duration,
 ) {
-    let random = session.country().random().named(&format!("life {}", me.msisdn));
-    let clock = session.country().clock().clone();
-    let location = me.home;
-    let mut workload = SubscriberWorkload {
-        session,
-        me,
-        fixtures,
-        rules,
-        location,
-        password: PASSWORD,
-        bought: Vec::new(),
-        placed: Vec::new(),
-        proofs: Vec::new(),
-        sold_by: BTreeMap::new(),
-        last: None,
-        has_external: [false; 2],
-        binding: None,
-        cards: Vec::new(),
-        tickets: Vec::new(),
-        bills: Vec::new(),
-        parcels: Vec::new(),
-        recharge_count: 0,
-    };
-    for turn in 0_u32.. {
-        let random = random.named(&turn.to_string());
-        let (low, high) = workload.rules.pause_ms;
-        clock.sleep(Duration::from_millis(random.between(low, high))).await;
-        if clock.monotonic() >= until {
-            return;
-        }
-        let flow = workload.rules.weights.drawn(random.below(workload.rules.weights.total()));
-        let name = format!("{}:{turn}", workload.me.msisdn);
-        if workload.rules.only.as_ref().is_some_and(|only| !only.contains(&name)) {
-            continue;
-        }
-        workload.session.update_log(|reported| {
-            reported.turns.insert(name);
-        });
-        workload.take_turn(flow, &format!("{}-{turn}", workload.me.msisdn), &random).await;
-    }
+    SubscriberWorkload::new(session, me, fixtures, rules).run(0..u32::MAX, until).await;
 }
 
 impl SubscriberWorkload {
+    pub(super) fn new(session: ApiSession, me: SimSubscriber, fixtures: Arc<Fixtures>, rules: WorkloadOptions) -> Self {
+        Self {
+            session,
+            location: me.home,
+            me,
+            fixtures,
+            rules,
+            password: PASSWORD,
+            bought: Vec::new(),
+            placed: Vec::new(),
+            proofs: Vec::new(),
+            sold_by: BTreeMap::new(),
+            last: None,
+            has_external: [false; 2],
+            binding: None,
+            cards: Vec::new(),
+            tickets: Vec::new(),
+            bills: Vec::new(),
+            parcels: Vec::new(),
+            recharge_count: 0,
+        }
+    }
+
+    /// Takes the turns with these numbers, and starts none after `until`.
+    pub(super) async fn run(&mut self, turns: Range<u32>, until: Duration) {
+        let random = self.session.country().random().named(&format!("life {}", self.me.msisdn));
+        let clock = self.session.country().clock().clone();
+        for turn in turns {
+            let random = random.named(&turn.to_string());
+            let (low, high) = self.rules.pause_ms;
+            clock.sleep(Duration::from_millis(random.between(low, high))).await;
+            if clock.monotonic() >= until {
+                return;
+            }
+            let flow = self.rules.weights.drawn(random.below(self.rules.weights.total()));
+            let name = format!("{}:{turn}", self.me.msisdn);
+            if self.rules.only.as_ref().is_some_and(|only| !only.contains(&name)) {
+                continue;
+            }
+            self.session.update_log(|reported| {
+                reported.turns.insert(name);
+            });
+            self.take_turn(flow, &format!("{}-{turn}", self.me.msisdn), &random).await;
+        }
+    }
+
+    /// Polls the leader of `province` until `find` returns a value, for at most ten seconds.
+    pub(super) async fn wait_for<R>(&self, province: ProvinceId, find: impl Fn(&State) -> Option<R>) -> Option<R> {
+        let country = self.session.country();
+        for _ in 0..POLLS_MAX {
+            if let Some(found) = country.leader(province).and_then(|leader| country.read(&leader, &find)).flatten() {
+                return Some(found);
+            }
+            country.clock().sleep(POLL_INTERVAL).await;
+        }
+        None
+    }
+
     async fn take_turn(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
         match flow {
             Flow::Local | Flow::Roaming | Flow::National => self.buy(flow, key, random).await,
@@ -189,6 +213,11 @@ impl SubscriberWorkload {
             Flow::BankTopUp => self.top_up_from_card(key, random).await,
             Flow::Repeat => self.repeat(random).await,
             Flow::Forgery => self.forge(key, random).await,
+            Flow::SpCharge => Box::pin(self.pay_sp_charge(key, random)).await,
+            Flow::Dispute => Box::pin(self.dispute(key, random)).await,
+            Flow::Incident => self.refund_incident(key, random).await,
+            Flow::Leave => drop(Box::pin(self.leave(key, random)).await),
+            Flow::Import => drop(Box::pin(self.import(key, random)).await),
         }
     }
 
@@ -237,9 +266,9 @@ impl SubscriberWorkload {
         self.session.country().rails().move_phone(&self.me.msisdn, province);
     }
 
-    /// Picks a product. The first of each kind is the busiest.
+    /// Picks one of the products that every run has. The first of each kind is the busiest.
     pub(super) fn product(&self, flow: Flow, random: &SeededRandom) -> SimProduct {
-        self.product_of(Application::Lottery, flow, random)
+        self.product_of(self.fixtures.products[0].application, flow, random)
     }
 
     pub(super) fn product_of(&self, application: Application, flow: Flow, random: &SeededRandom) -> SimProduct {
@@ -280,7 +309,7 @@ impl SubscriberWorkload {
         order
     }
 
-    async fn buy(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
+    pub(super) async fn buy(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
         // Usually, travel before buying a roaming product.
         if flow == Flow::Roaming && self.location == self.me.home && !random.chance(150_000) {
             self.travel(random);
@@ -338,6 +367,10 @@ impl SubscriberWorkload {
         self.track_password(&response);
         let order = self.record_order(key, &response)?;
         self.placed.push((requested, key.to_owned(), purchase.clone(), order.clone()));
+        // The policy requires an SMS code.
+        if response.text("status") == "awaiting_confirmation" {
+            Box::pin(self.confirm(flow, order.parse().ok()?, key, true)).await;
+        }
         Some(order)
     }
 
@@ -465,7 +498,7 @@ impl SubscriberWorkload {
         self.send(Flow::Freeze, self.me.home, key, &freeze).await;
     }
 
-    async fn return_order(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
+    pub(super) async fn return_order(&mut self, flow: Flow, key: &str, random: &SeededRandom) {
         if self.bought.is_empty() {
             return;
         }

@@ -218,7 +218,7 @@ fn trace_depends_on_the_seed_and_not_on_the_log_level() {
 
 #[test]
 fn short_runs_with_every_fault_violate_no_property() {
-    let report = passes(&["sweep", "--seeds", "1..8", "--seconds", "30", "--require", "attacks"]);
+    let report = passes(&["sweep", "everything", "--seeds", "1..8", "--seconds", "30", "--require", "attacks"]);
     assert!(report.contains("8 seeds, 0 violations"), "{report}");
     assert_model_compared(&report, 100);
     assert!(count(&report, "crashes") > 10, "{report}");

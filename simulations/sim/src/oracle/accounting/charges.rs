@@ -38,6 +38,7 @@ fn kind_of_posting(reason: &PostingReason, debit: Money) -> Option<CdrKind> {
         (PostingReason::Transfer(_), false) => CdrKind::TransferIn,
         (PostingReason::TransferReturned(_), false) => CdrKind::TransferReturned,
         (PostingReason::TopUp(_), false) => CdrKind::TopUp,
+        (PostingReason::OpeningBalance(_), false) => CdrKind::OpeningBalance,
         (PostingReason::PayOut(_), true) => CdrKind::PayOut,
         // A withdrawal that was declined.
         (PostingReason::PayOut(_), false) => CdrKind::CorrectionCredit,

@@ -24,10 +24,12 @@ use mpss_runtime::{BoxFuture, Clock};
 use parking_lot::Mutex;
 
 use self::persons::Person;
+pub(super) use self::persons::id_number;
 use self::scene::{Scene, purchase};
 use self::tills::Shop;
 use super::api_session::{ApiSession, ClientResponse};
 use super::client::{Client, STAFF};
+use super::crowd::Crowd;
 use super::fixtures::{Fixtures, SimSubscriber};
 use super::idle::MORNING_MS;
 use crate::country::Country;
@@ -58,6 +60,8 @@ struct Site {
     products: [String; 2],
     /// The subscribers who make the ordinary purchases. They are not verified.
     subscribers: Vec<SimSubscriber>,
+    /// The ids of the SPs at which the random workload buys.
+    crowd_sps: Vec<String>,
     /// The next province, in which the phones of its subscribers are.
     away: ProvinceId,
 }
@@ -80,7 +84,13 @@ pub(crate) struct ComplianceWorkload {
 }
 
 impl Site {
-    fn new(session: &ApiSession, fixtures: &Fixtures, province: ProvinceId, away: ProvinceId) -> Self {
+    fn new(
+        session: &ApiSession,
+        fixtures: &Fixtures,
+        crowd: &Fixtures,
+        province: ProvinceId,
+        away: ProvinceId,
+    ) -> Self {
         let product = |scope: &str| {
             let found = fixtures.products.iter().find(|product| product.province == province && product.scope == scope);
             found.expect("each province has a product of each scope").product.clone()
@@ -92,6 +102,7 @@ impl Site {
             random: session.country().random().named(&format!("{FLOW} {province}")),
             products: [product("local"), product("roaming")],
             subscribers,
+            crowd_sps: crowd.products.iter().map(|product| product.sp.clone()).collect(),
             away,
         }
     }
@@ -127,9 +138,10 @@ impl ComplianceWorkload {
         session: &ApiSession,
         section: Compliance,
         fixtures: &Fixtures,
+        crowd: &Fixtures,
     ) -> Result<Self, Failure> {
         let homes = &session.country().plan().provinces[1..];
-        let site = |nth: usize| Site::new(session, fixtures, homes[nth], homes[(nth + 1) % homes.len()]);
+        let site = |nth: usize| Site::new(session, fixtures, crowd, homes[nth], homes[(nth + 1) % homes.len()]);
         let sites = (0..homes.len()).map(site).collect();
         let national = Client::new(session, ProvinceId::NATIONAL, FLOW);
         let mut workload = Self { section, national, sites, casts: Vec::new(), model: Mutex::default() };
@@ -184,13 +196,13 @@ impl ComplianceWorkload {
     }
 
     /// Runs all days.
-    pub(crate) async fn run(mut self) {
-        if let Err(((property, clause), what)) = Box::pin(self.run_days()).await {
+    pub(crate) async fn run(mut self, mut crowd: Crowd) {
+        if let Err(((property, clause), what)) = Box::pin(self.run_days(&mut crowd)).await {
             self.country().oracles().report_violation(property, clause, what);
         }
     }
 
-    async fn run_days(&mut self) -> Result<(), Failure> {
+    async fn run_days(&mut self, crowd: &mut Crowd) -> Result<(), Failure> {
         for day in 0..self.section.days {
             let round = self.section.round_on(day);
             if day > 0 {
@@ -201,12 +213,12 @@ impl ComplianceWorkload {
                     self.casts = Box::pin(self.create_casts(round)).await?;
                 }
             }
-            Box::pin(self.run_day(day, round.is_some())).await?;
+            Box::pin(self.run_day(day, round.is_some(), crowd)).await?;
         }
         Box::pin(self.check(self.country().tally())).await
     }
 
-    async fn run_day(&self, day: usize, has_round: bool) -> Result<(), Failure> {
+    async fn run_day(&self, day: usize, has_round: bool, crowd: &mut Crowd) -> Result<(), Failure> {
         let Compliance { days, burst, purchases, .. } = self.section;
         let mut scenes: Vec<Scene<'_>> = Vec::new();
         if has_round {
@@ -222,7 +234,7 @@ impl ComplianceWorkload {
         for scene in &scenes {
             tasks.extend(scene.load(burst));
         }
-        try_join_all(tasks).await?;
+        tokio::join!(try_join_all(tasks), crowd.run_day()).0?;
         Box::pin(self.wait_until_idle()).await?;
 
         // The next requests advance log time, without which the last stories would not be examined.

@@ -65,7 +65,7 @@ pub(super) struct Person {
 }
 
 /// Returns an ID number with the check character of GB 11643-1999. `serial` is below 1 000.
-fn id_number(day_of_birth: usize, serial: usize) -> String {
+pub(in crate::workload) fn id_number(day_of_birth: usize, serial: usize) -> String {
     let digits = format!("{ID_PREFIX}01{day_of_birth:02}{serial:03}");
     let sum = digits.bytes().fold(0, |sum, digit| (sum + usize::from(digit - b'0')) * 2 % 11);
     format!("{digits}{}", char::from(b"10X98765432"[sum]))

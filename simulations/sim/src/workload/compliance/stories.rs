@@ -102,13 +102,19 @@ impl Site {
     pub(super) async fn check_cases(&self, model: &Mutex<Model>) -> Result<(), Failure> {
         let (country, province) = (self.client.country(), self.client.province);
         let expected: Vec<Case> = model.lock().stories.get(&province).into_iter().flatten().cloned().collect();
+        // The random workload may return enough of its orders for a case of its own.
+        let found_in = |state: &State| {
+            let mut cases = cases_in(state);
+            cases.retain(|(_, subject, _)| !self.crowd_sps.contains(subject));
+            cases
+        };
         for machine in country.names_of(province) {
             // The replica may be down or behind.
             let mut polls = 0;
-            while country.read(&machine, cases_in).as_ref() != Some(&expected) {
+            while country.read(&machine, found_in).as_ref() != Some(&expected) {
                 polls += 1;
                 if polls > POLLS_MAX {
-                    let found = country.read(&machine, cases_in);
+                    let found = country.read(&machine, found_in);
                     return Err((STORIES, format!("{machine} has the cases {found:?}, not {expected:?}")));
                 }
                 country.clock().sleep(POLL_INTERVAL).await;

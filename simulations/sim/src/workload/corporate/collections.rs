@@ -1,12 +1,15 @@
 //! Prepayments and collections, and the faults that are aimed at them.
 
+use mpss_client::corporate::customers::{CorporateMandateRequest, replace_mandate};
+use mpss_client::corporate::payers::OpenPayerRequest;
 use mpss_client::corporate::{payers, statements};
 use mpss_domain::corporate::payers::{CollectionStatus, collection_time};
 use mpss_domain::{BusinessDay, LogTime, Money, Month, State};
 
+use super::members::COMPANIES;
 use super::{COLLECTION_DAY, CorporateWorkload, PAY_DAY};
 use crate::external::{LinkFaults, Peer};
-use crate::oracle::corporate::day_of_month;
+use crate::oracle::corporate::{COLLECTED, day_of_month};
 use crate::oracle::month::{Failure, WORK};
 
 /// A little more than the time for which a node waits for the bank, in ms.
@@ -38,6 +41,34 @@ impl CorporateWorkload {
             self.country().tally().count("prepayments with a bonus");
         }
         Ok(())
+    }
+
+    /// Has the first company prepay into a new payer account and close it, which must return the money. It then signs a new
+    /// mandate.
+    pub(super) async fn return_prepayment(&self) -> Result<(), Failure> {
+        let company = &self.model.companies[0];
+        let before = company.debited(self.country());
+        let terms =
+            OpenPayerRequest {
+                name: "分部".to_owned(), monthly_limit: "100.00".into(), credit_line: "100.00".into()
+            };
+        let payer = self.call(payers::open_payer(&company.id, &terms).cast()).await?.text("payer_id");
+        self.call(payers::prepay(&company.id, &payer, "50.00").cast()).await?;
+        self.client.idle_state().await?;
+        self.call(payers::close_payer(&company.id, &payer)).await?;
+        self.client.idle_state().await?;
+        let kept = company.debited(self.country()) - before;
+        if kept != Money::ZERO {
+            return Err((COLLECTED, format!("{payer} is closed, and {kept} of its prepayment is not returned")));
+        }
+        let mandate = CorporateMandateRequest {
+            bank: "中国工商银行".to_owned(),
+            account_number: COMPANIES[0][2].into(),
+            reference: "TS-2026-002".to_owned(),
+            bank_name: None,
+        };
+        self.call(replace_mandate(&company.id, &mandate)).await?;
+        self.client.idle_state().await.map(drop)
     }
 
     /// Runs the collections of a day after the `nth` month.

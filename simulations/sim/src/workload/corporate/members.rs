@@ -20,7 +20,7 @@ use crate::workload::fixtures::{PASSWORD, create_product};
 
 /// Name, credit code and bank account of each company. The first has a corporate product, the second has a low monthly
 /// limit, and the third starts with an empty bank account.
-const COMPANIES: [[&str; 3]; 3] = [
+pub(super) const COMPANIES: [[&str; 3]; 3] = [
     ["珠江物流有限公司", "91440101MA5900001Y", "440100012345"],
     ["白云制药有限公司", "91440101MA59000022", "440100067890"],
     ["越秀建材有限公司", "91440101MA59000035", "440100024680"],

@@ -21,6 +21,7 @@ use mpss_routing::subscribers_of;
 
 use super::api_session::{ApiSession, ClientResponse};
 use super::client::{Client, STAFF};
+use super::crowd::Crowd;
 use super::finance::FinanceWorkload;
 use super::fixtures::Fixtures;
 use super::idle::{MORNING_MS, idle_state};
@@ -108,14 +109,14 @@ impl CorporateWorkload {
     }
 
     /// Runs days until all months are billed and paid.
-    pub(crate) async fn run(mut self) {
-        if let Err(failure) = Box::pin(self.run_days()).await {
+    pub(crate) async fn run(mut self, mut crowd: Crowd) {
+        if let Err(failure) = Box::pin(self.run_days(&mut crowd)).await {
             let ((property, clause), what) = self.client.with_books(failure);
             self.country().oracles().report_violation(property, clause, what);
         }
     }
 
-    async fn run_days(&mut self) -> Result<(), Failure> {
+    async fn run_days(&mut self, crowd: &mut Crowd) -> Result<(), Failure> {
         // The number of months that have ended.
         let mut months = 0;
         loop {
@@ -123,7 +124,7 @@ impl CorporateWorkload {
             if day_of_month(today) == BILLING_DAY {
                 months += 1;
                 if months <= self.section.months {
-                    Box::pin(self.end_month(months, Month::of(today).minus(1))).await?;
+                    tokio::join!(Box::pin(self.end_month(months, Month::of(today).minus(1))), crowd.run_day()).0?;
                 }
             }
             Box::pin(self.collect(months, today)).await?;
@@ -140,6 +141,7 @@ impl CorporateWorkload {
                 _ => {}
             }
         }
+        Box::pin(self.return_prepayment()).await?;
         Box::pin(self.next_day()).await?;
         self.client.idle_state().await.map(drop)
     }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use mpss_core::staff::built_in;
 use mpss_domain::accounting::Counterparty;
+use mpss_domain::command::DecideApproval;
 use mpss_domain::staff::Actor;
 use mpss_domain::{Command, CommandEnvelope, Outcome, ProvinceId, Request, State};
 use mpss_runtime::Clock;
@@ -84,6 +85,21 @@ impl FinanceWorkload {
     /// Like [`Self::propose_internal`], as a built-in staff user.
     pub(super) async fn propose_as(&self, user: &str, key: &str, command: Command) -> Option<Outcome> {
         self.submit(key, CommandEnvelope::staff(Actor::User(built_in::name(user)), command)).await
+    }
+
+    /// Proposes a command as the finance maker, and has the checker approve it if it needs that.
+    pub(crate) async fn execute(&self, key: &str, command: Command) -> Option<()> {
+        self.execute_as([MAKER, CHECKER], key, command).await
+    }
+
+    /// Like [`Self::execute`], with other users. Returns `None` if the command is refused or its outcome is unknown.
+    pub(super) async fn execute_as(&self, [maker, checker]: [&str; 2], key: &str, command: Command) -> Option<()> {
+        let mut outcome = self.propose_as(maker, key, command).await?;
+        if let Outcome::ApprovalPending(approval) = outcome {
+            let decision = Box::new(DecideApproval { approval, approved: true, reason: String::new() });
+            outcome = self.propose_as(checker, &format!("{key} approval"), Command::DecideApproval(decision)).await?;
+        }
+        (!matches!(outcome, Outcome::Refused(_))).then_some(())
     }
 
     async fn submit(&self, key: &str, command: CommandEnvelope) -> Option<Outcome> {

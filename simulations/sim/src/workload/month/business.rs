@@ -59,7 +59,7 @@ impl Business {
         self.cash.get(&province).copied().unwrap_or_default()
     }
 
-    fn collect_cash(&mut self, province: ProvinceId, amount: Money) {
+    pub(super) fn collect_cash(&mut self, province: ProvinceId, amount: Money) {
         *self.cash.entry(province).or_default() += amount;
         let (client, agent) = (&self.clients[&province], format!("agent:{}", AGENT.name));
         client.country().rails().with_custody(|bank| bank.payers.collect(&agent, province, client.today(), amount));

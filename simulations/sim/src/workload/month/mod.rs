@@ -5,6 +5,7 @@
 //! ```
 
 mod business;
+mod corrections;
 mod coverage;
 mod office;
 mod payouts;
@@ -23,7 +24,8 @@ use self::business::Business;
 use self::office::Office;
 use super::api_session::ApiSession;
 use super::client::Client;
-use super::fixtures::Fixtures;
+use super::crowd::Crowd;
+use super::fixtures::{Fixtures, OPENING_BALANCE};
 use super::idle::MORNING_MS;
 use crate::country::Country;
 use crate::oracle::month::{CLEARED, Failure};
@@ -54,8 +56,14 @@ impl MonthWorkload {
         country.calendar().advance_to(BusinessDay(first.0 - 1).start().plus_ms(MORNING_MS));
     }
 
-    /// Agrees the terms, funds the prize pools and opens the subscribers' external accounts.
-    pub(crate) async fn set_up(session: &ApiSession, month: &Month, fixtures: Arc<Fixtures>) -> Result<Self, Failure> {
+    /// Agrees the terms, funds the prize pools and opens the subscribers' external accounts. The agent has also
+    /// collected the opening balances of `crowd`.
+    pub(crate) async fn set_up(
+        session: &ApiSession,
+        month: &Month,
+        fixtures: Arc<Fixtures>,
+        crowd: &Fixtures,
+    ) -> Result<Self, Failure> {
         let (country, mut offices) = (session.country().clone(), Vec::new());
         for province in &country.plan().provinces {
             let client = Client::new(session, *province, "finance");
@@ -64,21 +72,24 @@ impl MonthWorkload {
         }
         let mut business = Business::new(session, month, fixtures);
         business.open_accounts().await?;
+        for subscriber in &crowd.subscribers {
+            business.collect_cash(subscriber.home, Money::fen(OPENING_BALANCE));
+        }
         Ok(Self { country, month: month.clone(), offices, business })
     }
 
     /// Runs all days, and then writes the month's vouchers and trial balances to the directory `export`.
-    pub(crate) async fn run(mut self, export: Option<PathBuf>) {
-        if let Err(((property, clause), what)) = self.run_days(export.as_deref()).await {
+    pub(crate) async fn run(mut self, mut crowd: Crowd, export: Option<PathBuf>) {
+        if let Err(((property, clause), what)) = self.run_days(&mut crowd, export.as_deref()).await {
             self.country.oracles().report_violation(property, clause, what);
         }
     }
 
-    async fn run_days(&mut self, export: Option<&Path>) -> Result<(), Failure> {
+    async fn run_days(&mut self, crowd: &mut Crowd, export: Option<&Path>) -> Result<(), Failure> {
         let (first, last) = self.month.days().expect("the scenario is valid");
         for day in first.0..=last.0 {
             self.start_day(BusinessDay(day)).await?;
-            self.business.run_day().await?;
+            tokio::join!(Box::pin(self.business.run_day()), crowd.run_day()).0?;
         }
         // Otherwise no number of run-off days would always suffice.
         self.country.rails().with_custody(|bank| (bank.profile.rejected, bank.profile.returned) = (0, 0));

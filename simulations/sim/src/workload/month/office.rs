@@ -12,7 +12,7 @@ use mpss_formats::statement::Movement;
 use mpss_partners::bank::{Booking, StatementFormat, custody_account_number};
 
 use super::terms::{BANK_NAME, CHANNELS};
-use super::{coverage, payouts, suspense};
+use super::{corrections, coverage, payouts, suspense};
 use crate::oracle::month as oracle;
 use crate::oracle::month::{Failure, Theft, WORK};
 use crate::scenario::Month;
@@ -75,13 +75,17 @@ impl Office {
             if suspense::decide(&self.client, &state, self.month.claim_days).await? {
                 self.theft = None;
             }
+            corrections::return_stray_receipt(&self.client, &state).await?;
             if today.weekday() == SWEEP_WEEKDAY && today <= self.last_day {
                 payouts::sweep_fees(&self.client, &self.random).await?;
             }
-            payouts::pay(&self.client, &self.random).await?;
+            payouts::pay(&self.client, &self.random, self.month.has_corrections).await?;
         }
         if today == self.last_day {
             self.post_vat().await?;
+            if self.month.has_corrections {
+                corrections::make_mistakes(&self.client).await?;
+            }
         }
         if let Some(theft) = self.theft.filter(|theft| theft.day == today) {
             // Only a small debit that names no payee could be mistaken for a charge of the bank.

@@ -6,7 +6,7 @@ use mpss_client::Request;
 use mpss_domain::accounting::Counterparty;
 use mpss_domain::accounting::cash::debits::UnappliedDebits;
 use mpss_domain::accounting::settlement::{PayoutFormat, SettlementKind, SettlementStatus};
-use mpss_domain::command::{CancelPayouts, SweepFees};
+use mpss_domain::command::{CancelPayouts, RecordPayout, SweepFees};
 use mpss_domain::{Command, State};
 use mpss_partners::bank::{Instruction, custody_account_number};
 use serde_json::json;
@@ -40,7 +40,8 @@ pub(super) async fn sweep_fees(client: &Client, random: &SeededRandom) -> Result
 }
 
 /// Sends all approved and returned payouts to the bank. A rejected file is cancelled, so the next one has its payouts.
-pub(super) async fn pay(client: &Client, random: &SeededRandom) -> Result<(), Failure> {
+/// With `may_record`, staff sometimes record a payout as paid before a statement shows it.
+pub(super) async fn pay(client: &Client, random: &SeededRandom, may_record: bool) -> Result<(), Failure> {
     let state = client.idle_state().await?;
     let (mut ids, mut payees) = (Vec::new(), BTreeSet::new());
     // A theft can look like a payout, which then waits until staff have resolved it.
@@ -77,7 +78,15 @@ pub(super) async fn pay(client: &Client, random: &SeededRandom) -> Result<(), Fa
     let instruction = Instruction::read(&text).map_err(invalid)?;
     let submitted = client.country().rails().with_custody(|bank| bank.submit(&instruction));
     match submitted {
-        Ok(_) => kept_payouts(&client.bank_entries(client.today())).map(drop),
+        Ok(_) => {
+            let entries = client.bank_entries(client.today());
+            let is_paid = kept_payouts(&entries)?.contains_key(ids[0].as_str());
+            if may_record && is_paid && random.chance(300_000) {
+                let settlement = ids[0].parse().expect("a settlement's id");
+                client.execute(Command::RecordPayout(RecordPayout { settlement, paid: true })).await?;
+            }
+            Ok(())
+        }
         // The code of a rejection for which the file gives no cause.
         Err(reason) if reason.starts_with("MS03") => {
             client.cover("payout file rejected");

@@ -23,6 +23,7 @@ use mpss_runtime::Clock;
 use self::desk::Desk;
 use self::disputes::{COURSES, Case, Plan, RIVALS};
 use super::api_session::ApiSession;
+use super::crowd::Crowd;
 use super::finance::FinanceWorkload;
 use super::fixtures::{Fixtures, PASSWORD, SimProduct, SimSubscriber, post_expecting_success};
 use super::idle::{MORNING_MS, idle_state};
@@ -74,8 +75,8 @@ impl ServiceWorkload {
     }
 
     /// Runs days until all disputes have ended.
-    pub(crate) async fn run(self) {
-        if let Err(((property, clause), what)) = Box::pin(self.run_days()).await {
+    pub(crate) async fn run(self, mut crowd: Crowd) {
+        if let Err(((property, clause), what)) = Box::pin(self.run_days(&mut crowd)).await {
             self.country().oracles().report_violation(property, clause, what);
         }
     }
@@ -84,7 +85,7 @@ impl ServiceWorkload {
         self.session.country()
     }
 
-    async fn run_days(&self) -> Result<(), Failure> {
+    async fn run_days(&self, crowd: &mut Crowd) -> Result<(), Failure> {
         let country = self.country();
         let first = country.calendar().now_in(ProvinceId::NATIONAL).business_day();
         let mut cases: Vec<Case> = Vec::new();
@@ -98,7 +99,7 @@ impl ServiceWorkload {
             for case in &cases {
                 work.push(Box::pin(case.go_on(&states, today)));
             }
-            join_all(work).await;
+            tokio::join!(join_all(work), crowd.run_day());
             if nth < self.opening_days {
                 cases.extend(Box::pin(self.open_cases(nth)).await?);
             }
