@@ -1,7 +1,7 @@
 # A nation on one machine: the national platform (cn), Guangdong (gd) and Beijing (bj), three nodes each, with
 # production security and simulated partners. See docs/tutorials/compose.md.
 #
-# `mpss simulate trial` knows the names of the nodes and simulators, and the published ports (simulations/tools/src/trial/nation.rs).
+# `mpss simulate compose` knows the names of the nodes and simulators, and the published ports (simulations/tools/src/compose/nation.rs).
 name: mpss
 
 x-confined: &confined
@@ -46,7 +46,7 @@ services:
     working_dir: /
     command:
       - simulate
-      - trial
+      - compose
       - setup
       - --owner=10001
       - --set=nation.directory_ms=5000
@@ -57,24 +57,24 @@ services:
       - --set=outbound.plaintext_hosts=sms,ismp,bank
       - --set=outbound.webhook_exceptions=sp:9100
     volumes:
-      - admin:/trial/admin
-      - monitoring:/trial/monitoring
-      - cn-1-config:/trial/cn-1
-      - cn-2-config:/trial/cn-2
-      - cn-3-config:/trial/cn-3
-      - gd-1-config:/trial/gd-1
-      - gd-2-config:/trial/gd-2
-      - gd-3-config:/trial/gd-3
-      - bj-1-config:/trial/bj-1
-      - bj-2-config:/trial/bj-2
-      - bj-3-config:/trial/bj-3
+      - admin:/nation/admin
+      - monitoring:/nation/monitoring
+      - cn-1-config:/nation/cn-1
+      - cn-2-config:/nation/cn-2
+      - cn-3-config:/nation/cn-3
+      - gd-1-config:/nation/gd-1
+      - gd-2-config:/nation/gd-2
+      - gd-3-config:/nation/gd-3
+      - bj-1-config:/nation/bj-1
+      - bj-2-config:/nation/bj-2
+      - bj-3-config:/nation/bj-3
 
   # Enrols the staff, opens a shop and wallets, makes a roaming purchase, and prints how to sign in. It waits for the
   # nodes itself, because Podman runs health checks only under systemd.
   seed:
     <<: *tool
-    command: [simulate, trial, seed]
-    volumes: ["admin:/trial/admin"]
+    command: [simulate, compose, seed]
+    volumes: ["admin:/nation/admin"]
     depends_on: [cn-1, cn-2, cn-3, gd-1, gd-2, gd-3, bj-1, bj-2, bj-3, sp, sms, ismp, bank]
 
   # For `docker compose run --rm trial buy`.
@@ -83,7 +83,7 @@ services:
     profiles: [tools]
     entrypoint: [/usr/bin/mpss, simulate, trial]
     command: [--help]
-    volumes: ["admin:/trial/admin:ro"]
+    volumes: ["admin:/nation/admin:ro"]
 
   # A published port is 2, the province, the node, and the last digit of the listener: API, portal or console.
   cn-1:

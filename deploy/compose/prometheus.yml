@@ -1,4 +1,4 @@
-# Scrapes the nodes of compose.yaml. `mpss simulate trial setup` writes the files in `site/`.
+# Scrapes the nodes of compose.yaml. `mpss simulate compose setup` writes the files in `site/`.
 global:
   scrape_interval: 10s
   evaluation_interval: 10s

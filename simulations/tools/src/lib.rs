@@ -12,7 +12,7 @@ mod conformance;
 mod demo;
 mod factors;
 
+mod compose;
 mod sandbox;
-mod trial;
 
 pub use command_line::run;

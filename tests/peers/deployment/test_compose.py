@@ -217,7 +217,7 @@ def test_killed_leader_of_the_home_province_loses_no_acknowledged_purchase(proje
 
 def test_second_up_and_restart_change_nothing(project, started):
     project.run(COPY_CA.replace("gd", "bj"))
-    project.run("docker compose cp seed:/trial/admin/bj/prometheus/monitor.token .")
+    project.run("docker compose cp seed:/nation/admin/bj/prometheus/monitor.token .")
     home = ListenerClient("https://127.0.0.1:21115", "11", "bj.pem")
     accounts = lambda: home.request_ok("GET /v1/trial-balance", Path("monitor.token").read_text().strip())["accounts"]
     before = accounts()

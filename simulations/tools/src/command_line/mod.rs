@@ -14,7 +14,7 @@ mod simulate;
 mod test_clock;
 
 pub(crate) use arguments::{
-    AcceptArguments, BenchArguments, BenchMeasurement, BenchTarget, Breakage, ConformanceArguments, DemoArguments,
-    SandboxArguments, TrialArguments, TrialStep,
+    AcceptArguments, BenchArguments, BenchMeasurement, BenchTarget, Breakage, ComposeArguments, ComposeStep,
+    ConformanceArguments, DemoArguments, SandboxArguments,
 };
 pub use dispatch::run;

@@ -70,7 +70,7 @@ pub(super) fn run(arguments: &SimulateArguments, printer: &mut Printer) -> Resul
         Simulator::Upp(upp) => {
             (upp.listen, &upp.ready_file, upp_of(upp, &runtime)?.with_clock(clock).router(), "unified payment platform")
         }
-        Simulator::Trial(trial) => return crate::trial::run(trial, printer),
+        Simulator::Compose(compose) => return crate::compose::run(compose, printer),
         Simulator::Bank(bank) => return runtime.block_on(serve_bank(bank, clock, printer)),
         Simulator::Voice(voice) => return call(voice, &runtime, LogTime(clock.real_ms()), printer),
     };

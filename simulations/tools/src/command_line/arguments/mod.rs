@@ -11,11 +11,11 @@ use mpss_domain::LogTime;
 
 mod accept;
 mod bench;
-mod trial;
+mod compose;
 
 pub(crate) use accept::AcceptArguments;
 pub(crate) use bench::{BenchArguments, BenchMeasurement, BenchTarget};
-pub(crate) use trial::{TrialArguments, TrialStep};
+pub(crate) use compose::{ComposeArguments, ComposeStep};
 
 /// Mobile payment service system: the server, its operator commands and the development tools.
 #[derive(Debug, Parser)]
@@ -406,7 +406,7 @@ Set its behaviour while it runs; rates are per million:
   rates: lost, response_lost, late (with late_ms), refused; dead: true")]
     Isag(IsmpArguments),
     /// Set up and use the nation of deploy/compose/compose.yaml, from within its containers
-    Trial(TrialArguments),
+    Compose(ComposeArguments),
 }
 
 /// The certificates that a simulator trusts when it calls nodes.

@@ -1,4 +1,4 @@
-//! Arguments of `mpss simulate trial`.
+//! Arguments of `mpss simulate compose`.
 
 use std::path::PathBuf;
 
@@ -6,20 +6,20 @@ use clap::Args;
 use clap::builder::TypedValueParser;
 use mpss_cli::notation::seconds;
 
-/// Arguments of `mpss simulate trial`.
+/// Arguments of `mpss simulate compose`.
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples, in deploy/compose:
   docker compose up                                           runs setup and seed
   docker compose run --rm trial buy --rate 10 --duration 60s    roaming purchases, then the checks
   docker compose run --rm trial leader bj")]
-pub(crate) struct TrialArguments {
+pub(crate) struct ComposeArguments {
     /// The step to run
     #[command(subcommand)]
-    pub step: TrialStep,
+    pub step: ComposeStep,
 
     /// Directory in which the volumes are mounted: admin, monitoring, and one for each node
-    #[arg(long, value_name = "DIR", default_value = "/trial", global = true)]
+    #[arg(long, value_name = "DIR", default_value = "/nation", global = true)]
     pub dir: PathBuf,
 
     /// Print the result as one JSON object, and the progress on standard error
@@ -27,9 +27,9 @@ pub(crate) struct TrialArguments {
     pub json: bool,
 }
 
-/// The subcommands of `mpss simulate trial`.
+/// The subcommands of `mpss simulate compose`.
 #[derive(Debug, clap::Subcommand)]
-pub(crate) enum TrialStep {
+pub(crate) enum ComposeStep {
     /// Create the root CA and three groups, and install each node's files in its volume
     Setup {
         /// If run as root, give the volumes to this user and group id, and continue as that user

@@ -1,4 +1,4 @@
-//! `mpss simulate trial setup`: runs the commands with which administrators create a nation.
+//! `mpss simulate compose setup`: runs the commands with which administrators create a nation.
 
 use std::fs::{self, Permissions};
 use std::io;

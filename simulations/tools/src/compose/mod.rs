@@ -1,4 +1,4 @@
-//! `mpss simulate trial`: sets up and uses the nation of `deploy/compose/compose.yaml`, whose images have no shell.
+//! `mpss simulate compose`: sets up and uses the nation of `deploy/compose/compose.yaml`, whose images have no shell.
 //!
 //! It has no privileged access to the nodes: it runs an administrator's commands, and then calls the API over TLS.
 
@@ -6,7 +6,7 @@ use mpss_client::endpoints;
 
 use self::nation::{GROUPS, Group, wait_for};
 use crate::command_line::stop_signal::StopSignal;
-use crate::command_line::{Failure, Printer, TrialArguments, TrialStep, client_runtime};
+use crate::command_line::{ComposeArguments, ComposeStep, Failure, Printer, client_runtime};
 
 mod buy;
 mod nation;
@@ -16,14 +16,14 @@ mod staff;
 mod state;
 
 /// Runs one step.
-pub(crate) fn run(arguments: &TrialArguments, printer: &mut Printer) -> Result<(), Failure> {
+pub(crate) fn run(arguments: &ComposeArguments, printer: &mut Printer) -> Result<(), Failure> {
     printer.set_json(arguments.json);
     let admin = arguments.dir.join("admin");
     match &arguments.step {
-        TrialStep::Setup { owner, set } => setup::run(&arguments.dir, *owner, set, printer),
-        TrialStep::Seed => until_stopped(seed::run(&admin, printer)),
-        TrialStep::Buy { rate, seconds } => until_stopped(buy::run(&admin, *rate, *seconds, printer)),
-        TrialStep::Leader { group } => {
+        ComposeStep::Setup { owner, set } => setup::run(&arguments.dir, *owner, set, printer),
+        ComposeStep::Seed => until_stopped(seed::run(&admin, printer)),
+        ComposeStep::Buy { rate, seconds } => until_stopped(buy::run(&admin, *rate, *seconds, printer)),
+        ComposeStep::Leader { group } => {
             let plan = GROUPS.into_iter().find(|plan| plan.name == group.as_str()).expect("clap has checked the name");
             until_stopped(async { leader(&Group::open(&admin, plan)?, printer).await })
         }

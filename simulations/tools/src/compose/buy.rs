@@ -1,4 +1,4 @@
-//! `mpss simulate trial buy`: roaming purchases at a fixed rate, and the check that each acknowledged one exists exactly once.
+//! `mpss simulate compose buy`: roaming purchases at a fixed rate, and the check that each acknowledged one exists exactly once.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! `mpss simulate trial seed`: everything from the first users to the first roaming purchase.
+//! `mpss simulate compose seed`: everything from the first users to the first roaming purchase.
 
 use std::path::Path;
 
@@ -194,7 +194,7 @@ fn print_access(state: &mut SeedState, printer: &mut Printer) {
 
     printer.heading("A browser or curl must trust the CA of the group:");
     for plan in GROUPS {
-        printer.line(format!("  docker compose cp seed:/trial/admin/{0}/ca.pem {0}.pem", plan.name));
+        printer.line(format!("  docker compose cp seed:/nation/admin/{0}/ca.pem {0}.pem", plan.name));
     }
     printer.line("");
 }

@@ -126,7 +126,7 @@ pub(super) async fn wait_for<T, E: Display>(
     done.map_err(|reason| Failure::check(format!("{reason}; see `docker compose ps --all` and `docker compose logs`")))
 }
 
-/// Reads a file that `mpss simulate trial setup` has written.
+/// Reads a file that `mpss simulate compose setup` has written.
 pub(super) fn read(path: &Path) -> Result<String, Failure> {
     let text = std::fs::read_to_string(path);
     text.map_err(|error| Failure::start(format!("{}: {error}; run `docker compose up` first", path.display())))
@@ -141,7 +141,7 @@ mod tests {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/compose/compose.yaml");
         let compose = std::fs::read_to_string(path).expect("the Compose file");
         for plan in GROUPS {
-            let mut expected = NODES.map(|number| format!("{0}-config:/trial/{0}\n", plan.host(number))).to_vec();
+            let mut expected = NODES.map(|number| format!("{0}-config:/nation/{0}\n", plan.host(number))).to_vec();
             let mapping = |port: u16| format!("{}:{port}", plan.published_url(port).trim_start_matches("https://"));
             expected.extend([PUBLIC, PORTAL, OPERATOR].map(mapping));
             for text in expected {

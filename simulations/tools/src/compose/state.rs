@@ -1,4 +1,4 @@
-//! What `mpss simulate trial seed` has created. It is saved after each step, so that an interrupted run can continue.
+//! What `mpss simulate compose seed` has created. It is saved after each step, so that an interrupted run can continue.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
