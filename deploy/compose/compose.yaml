@@ -69,21 +69,20 @@ services:
       - bj-2-config:/nation/bj-2
       - bj-3-config:/nation/bj-3
 
-  # Enrols the staff, opens a shop and wallets, makes a roaming purchase, and prints how to sign in. It waits for the
-  # nodes itself, because Podman runs health checks only under systemd.
+  # Enrols the staff, opens a shop and wallets, runs the flow of a roaming purchase, and prints how to sign in. It waits
+  # for the nodes itself, because Podman runs health checks only under systemd.
   seed:
     <<: *tool
     command: [simulate, compose, seed]
     volumes: ["admin:/nation/admin"]
     depends_on: [cn-1, cn-2, cn-3, gd-1, gd-2, gd-3, bj-1, bj-2, bj-3, sp, sms, ismp, bank]
 
-  # For `docker compose run --rm trial buy`.
-  trial:
+  # For `docker compose run --rm accept`. `seed` has written the environment file.
+  accept:
     <<: *tool
     profiles: [tools]
-    entrypoint: [/usr/bin/mpss, simulate, trial]
-    command: [--help]
-    volumes: ["admin:/nation/admin:ro"]
+    entrypoint: [/usr/bin/mpss, accept, /nation/admin/environment.toml, --report, /nation/admin/acceptance.html]
+    volumes: ["admin:/nation/admin"]
 
   # A published port is 2, the province, the node, and the last digit of the listener: API, portal or console.
   cn-1:

@@ -41,6 +41,14 @@ pub trait TestBed: Send + Sync {
         false
     }
 
+    /// Waits until a monotonic time, for the steps `at` and `later`. An error ends the wait early.
+    fn wait_until(&self, time: Duration) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            self.clock().sleep_until(time).await;
+            Ok(())
+        })
+    }
+
     /// Returns a number of `home` that has no account, apart from those that are [given](crate::Treatment::Given).
     fn new_number(&self, home: ProvinceId) -> Result<Msisdn, String>;
 

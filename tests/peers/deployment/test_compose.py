@@ -26,9 +26,9 @@ pytestmark = pytest.mark.deployment
 ROOT = Path(__file__).resolve().parents[3]
 GUIDE = (ROOT / "docs/tutorials/compose.md").read_text()
 COMMANDS = re.findall(r"^\$ (.*)$", GUIDE, re.MULTILINE)
-UP, COPY_CA, CURL, BUY, FIND_LEADER, KILL, START, STATUS, RESTART, DOWN = COMMANDS
+UP, COPY_CA, CURL, STATUS, ACCEPT, KILL, START, COPY_REPORT, RESTART, DOWN = COMMANDS
 NODES = [f"{group}-{number}" for group in ("cn", "gd", "bj") for number in (1, 2, 3)]
-# Timeout in seconds of a command that starts or stops all containers, or runs the load.
+# Timeout in seconds of a command that starts or stops all containers, or runs the flows.
 LONG_TIMEOUT = 600
 
 # `crun` and Podman's default limits need privileges that a CI machine may lack. Debian's CNI plugins have no DNS.
@@ -83,27 +83,16 @@ class Project:
         return json.loads(self.run(f"podman inspect {self.container(service)}"))[0]
 
     def up(self):
-        """Runs the first command of the tutorial, and returns the last order and the users that `seed` has printed."""
+        """Runs the first command of the tutorial, and returns the users that `seed` has printed."""
         printed = self.run(UP)
         if self.inspect("seed")["State"]["ExitCode"] != 0:
             raise CheckFailed(f"seed has failed:\n{printed}\n{self.logs()}")
-        orders = re.findall(r"Roaming purchase (\S+) is delivered: \d{11} of province 11 paid 0\.10 yuan in province 44\.", printed)
-        assert orders, printed
+        assert "The nation is ready, and has passed the roaming purchase" in printed, printed
         users = re.findall(r"(cn|gd|bj) +(https://\S+)/operator +(\w+) +\S+ +(\w{32}) +(\w{32})", printed)
-        return orders[-1], {(group, name): (url, password, key) for group, url, name, password, key in users}
+        return {(group, name): (url, password, key) for group, url, name, password, key in users}
 
     def find_leader(self):
-        return self.run(f"{FIND_LEADER}\necho $leader")
-
-    def buy_once(self):
-        """Buys until a purchase is acknowledged, which needs the links between the groups, and returns the result."""
-
-        def buy():
-            result = json.loads(self.run("docker compose run --rm -T trial buy --json", codes=(0, 1)))
-            assert result["ok"] or result["summary"] == "no purchase was acknowledged", result
-            return result["ok"] and result
-
-        return until("a purchase is acknowledged", TIMEOUT, buy)
+        return "gd-" + re.search(r"44-(\d) .* leader ", self.run(STATUS))[1]
 
 
 @pytest.fixture(scope="module")
@@ -123,22 +112,22 @@ def project(images, workdir):
 
 @pytest.fixture(scope="module")
 def started(project):
-    """The first order, the users, and the seconds from the first command to that order."""
+    """The users, and the seconds that the first command has taken."""
     start = time.monotonic()
-    return *project.up(), time.monotonic() - start
+    return project.up(), time.monotonic() - start
 
 
 def test_up_makes_a_roaming_purchase(started, capsys):
-    order, users, seconds = started
-    expect("the number of users", len(users), 12)
+    users, seconds = started
+    expect("the number of users", len(users), 15)
     with capsys.disabled():
-        print(f"\ncompose: roaming purchase {order} after {seconds:.0f} s")
+        print(f"\ncompose: roaming purchase after {seconds:.0f} s")
 
 
 def test_printed_credentials_sign_in_over_tls_and_need_the_second_factor(project, started):
     project.run(COPY_CA)
     project.run(CURL)
-    url, password, key = started[1]["gd", "cai"]
+    url, password, key = started[0]["gd", "cai"]
     assert f"{url}/operator" in GUIDE
     # Unlike `ListenerClient`, this verifies the printed address, as a browser does.
     urllib.request.urlopen(f"{url}/operator/sign-in", context=ssl.create_default_context(cafile="gd.pem"), timeout=TIMEOUT).close()
@@ -146,7 +135,7 @@ def test_printed_credentials_sign_in_over_tls_and_need_the_second_factor(project
     expect("a sign-in without a code", console.request("POST /v1/staff-sessions", None, factors | {"code": ""}).status, 422)
     expect("a built-in token", console.request("GET /v1/trial-balance", "dev-finance").status, 401)
     session = console.request_ok("POST /v1/staff-sessions", None, factors | {"code": one_time_code(key)})["token"]
-    expect("the order", console.request_ok(f"GET /v1/orders/{started[0]}", session)["status"], "delivered")
+    assert console.request_ok("GET /v1/trial-balance", session)["accounts"]
 
 
 def test_nodes_are_healthy_confined_and_share_only_their_groups_backups(project, started):
@@ -186,33 +175,24 @@ def test_prometheus_with_the_services_mounts_scrapes_every_node(project, started
         project.run(f"podman logs {container} >prometheus.log 2>&1; podman rm --force --time 0 {container}")
 
 
-def test_killed_leader_of_the_home_province_loses_no_acknowledged_purchase(project, started, capsys):
+def test_no_flow_fails_while_the_leader_is_killed(project, started):
     leader = project.find_leader()
-    load = project.spawn(BUY, "buy.log")
-    printed = Path("buy.log").read_text
-
-    def progress():
-        """The number of acknowledged purchases in the newest line of progress, and the number that the load makes."""
-        lines = re.findall(r"(\d+) of (\d+) acknowledged", printed())
-        return tuple(map(int, lines[-1])) if lines else (0, 0)
-
+    flows = project.spawn(ACCEPT, "accept.log")
+    printed = Path("accept.log").read_text
     try:
-        until("purchases are acknowledged", TIMEOUT, lambda: progress()[0] or load.poll() is not None)
+        until("the first flow has passed", LONG_TIMEOUT, lambda: "✓ 6.1.1" in printed() or flows.poll() is not None)
         project.run(f"leader={leader}\n{KILL}")
         expect("the leader's exit code", project.inspect(leader)["State"]["ExitCode"], 137)
-        assert 0 < progress()[0] < progress()[1] and "sent:" not in printed(), f"the kill has missed the load: {printed()}"
-        assert project.find_leader() != leader
+        assert "6.5.4" not in printed(), f"the kill has missed the flows: {printed()}"
         project.run(f"leader={leader}\n{START}")
-        load.wait(LONG_TIMEOUT)
+        flows.wait(LONG_TIMEOUT)
     finally:
-        load.kill()
+        flows.kill()
     # With Podman 4.3, `run --rm` exits with 0 even if the command has failed.
-    if load.returncode or "is delivered and debited exactly once" not in printed():
-        raise CheckFailed(f"the load has failed:\n{printed()}")
-    with capsys.disabled():
-        print("\ncompose:", re.search(r"\d+ sent: .*", printed())[0])
-    project.run(STATUS)
-    expect("the replicas whose books balance", project.buy_once()["replicas"], len(NODES))
+    if flows.returncode or re.search("^INCOMPLETE: .*", GUIDE, re.MULTILINE)[0] not in printed():
+        raise CheckFailed(f"the flows have failed:\n{printed()}")
+    project.run(COPY_REPORT)
+    assert "11 of 16 flows passed" in Path("acceptance.html").read_text()
 
 
 def test_second_up_and_restart_change_nothing(project, started):
@@ -221,11 +201,11 @@ def test_second_up_and_restart_change_nothing(project, started):
     home = ListenerClient("https://127.0.0.1:21115", "11", "bj.pem")
     accounts = lambda: home.request_ok("GET /v1/trial-balance", Path("monitor.token").read_text().strip())["accounts"]
     before = accounts()
-    expect("the order and the users after a second up", project.up(), started[:2])
+    expect("the users after a second up", project.up(), started[0])
     project.run(RESTART)
-    expect("the order and the users after a restart", project.up(), started[:2])
+    expect("the users after a restart", project.up(), started[0])
     expect("the books of the home province", accounts(), before)
-    expect("purchases after the restart", project.buy_once()["acknowledged"], 1)
+    assert "PASSED: 1 of 1 flows passed" in project.run(f"{ACCEPT} --flow 6.3.3")
 
 
 def test_down_leaves_no_container_volume_or_network(project, started):

@@ -248,8 +248,7 @@ impl<'a> Interpreter<'a> {
             "at" | "later" => {
                 let now = bed.clock().monotonic();
                 let from = if step.keyword() == "at" { self.start } else { now };
-                bed.clock().sleep_until((from + time).max(now)).await;
-                Ok(())
+                bed.wait_until((from + time).max(now)).await
             }
             "cut" | "crash" | "pause" => bed.inject(step.fault().expect("validated"), step.duration("for")).await,
             "outage" => {

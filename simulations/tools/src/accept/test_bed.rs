@@ -161,6 +161,15 @@ impl TestBed for DeployedTestBed<'_> {
         self.is_interrupted.load(Ordering::Relaxed)
     }
 
+    fn wait_until(&self, time: Duration) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            while self.clock().monotonic() < time && !self.is_interrupted() {
+                self.clock().sleep_until(time.min(self.clock().monotonic() + POLL_INTERVAL)).await;
+            }
+            if self.is_interrupted() { Err(mpss_steps::INTERRUPTED.to_owned()) } else { Ok(()) }
+        })
+    }
+
     fn before_step(&self, line: usize) {
         self.line.store(line, Ordering::Relaxed);
     }

@@ -4,8 +4,7 @@ use std::fmt::Display;
 use std::path::Path;
 use std::time::Duration;
 
-use futures::future::join_all;
-use mpss_client::{Client, Request};
+use mpss_client::Client;
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::poll::{Backoff, try_until_with};
 
@@ -23,9 +22,11 @@ pub(super) const GROUPS: [GroupPlan; 3] = [NATIONAL, SERVING, HOME];
 pub(super) const NODES: [u64; 3] = [1, 2, 3];
 
 /// Port of `listen.public`.
-const PUBLIC: u16 = 8080;
+pub(super) const PUBLIC: u16 = 8080;
 /// Port of `portal.listen`.
 pub(super) const PORTAL: u16 = 8083;
+/// Port of `listen.sp`.
+pub(super) const PARTNERS: u16 = 8084;
 /// Port of `listen.operator`.
 pub(super) const OPERATOR: u16 = 8085;
 
@@ -59,9 +60,19 @@ impl GroupPlan {
     }
 
     /// Returns the names and roles of the initial users.
-    pub(super) fn users(self) -> [(&'static str, &'static str); 4] {
+    pub(super) fn users(self) -> Vec<(&'static str, &'static str)> {
         let operator = if self == NATIONAL { "operator,national" } else { "operator,reviewer" };
-        [("an", "security,reviewer"), ("bao", "security"), ("mei", operator), ("cai", "finance")]
+        let mut users = vec![("an", "security,reviewer"), ("bao", "security"), ("mei", operator), ("cai", "finance")];
+        if self == SERVING {
+            // The makers and checkers of prize pools and reversals.
+            users.extend([("jin", "finance"), ("chen", "service_2"), ("su", "service_2")]);
+        }
+        users
+    }
+
+    /// Returns the URLs at which other containers reach `port` of the nodes.
+    pub(super) fn urls(self, port: u16) -> Vec<String> {
+        NODES.map(|number| format!("https://{}:{port}", self.host(number))).to_vec()
     }
 }
 
@@ -76,11 +87,10 @@ pub(super) struct Group {
     pub(super) public: Vec<String>,
     /// The URL of each node's `listen.operator`.
     pub(super) operator: Vec<String>,
-    monitor: Client,
 }
 
 impl Group {
-    /// Reads the group's CA and monitor token from the volume `admin`.
+    /// Reads the group's CA from the volume `admin`.
     pub(super) fn open(admin: &Path, plan: GroupPlan) -> Result<Self, Failure> {
         let dir = admin.join(plan.name);
         let failed = |error: reqwest::Error| Failure::start(format!("{}: {}", dir.display(), error_chain(&error)));
@@ -88,9 +98,7 @@ impl Group {
         let builder = || mpss_routing::http::client_builder().tls_certs_only(ca.clone());
         let http = builder().timeout(TIMEOUT).build().map_err(failed)?;
         let client = Client::with_http(&pepper()[..16], builder());
-        let monitor = client.with_token(read(&dir.join("prometheus/monitor.token"))?.trim());
-        let urls = |port: u16| NODES.map(|number| format!("https://{}:{port}", plan.host(number))).to_vec();
-        Ok(Self { plan, client, http, public: urls(PUBLIC), operator: urls(OPERATOR), monitor })
+        Ok(Self { plan, client, http, public: plan.urls(PUBLIC), operator: plan.urls(OPERATOR) })
     }
 
     /// Waits until every node is ready.
@@ -103,17 +111,6 @@ impl Group {
             wait_for(&format!("the readiness of {}", self.plan.host(number)), is_ready).await?;
         }
         Ok(())
-    }
-
-    /// Reads each node's own view with the monitor token. Returns the number and the body of those that respond.
-    pub(super) async fn probe_all<T: serde::de::DeserializeOwned>(&self, request: &Request<T>) -> Vec<(u64, T)> {
-        let probes = self.operator.iter().map(|url| self.monitor.probe(url, request.clone(), PROBE_TIMEOUT));
-        let responses = NODES.into_iter().zip(join_all(probes).await);
-        let responses = responses.filter_map(|(number, response)| Some((number, response.ok()?)));
-        responses
-            .filter(|(_, response)| response.is_success())
-            .filter_map(|(number, response)| Some((number, response.parse().ok()?)))
-            .collect()
     }
 }
 

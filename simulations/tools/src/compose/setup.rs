@@ -16,6 +16,15 @@ use crate::command_line::{Failure, Printer, pepper};
 /// The options of the commands that use the root CA, relative to the volume `admin`.
 const ROOT: &str = "--dir root --passphrase-file root/passphrase";
 
+/// The partners as which `mpss accept` signs, each with the setting of its key.
+pub(super) const PARTNER_KEYS: [(&str, &str); 3] =
+    [("bank", "rails.bank_inbound_key"), ("sms", "outbox.sms_inbound_key"), ("voice", "ivr_gateways.simulator.key")];
+
+/// Returns the path of a partner's key, relative to the volume `admin`.
+pub(super) fn key_file(partner: &str) -> String {
+    format!("{partner}.key")
+}
+
 /// Creates the nation in the volumes below `dir`, unless an earlier run has.
 pub(super) fn run(dir: &Path, owner: Option<u32>, settings: &[String], printer: &mut Printer) -> Result<(), Failure> {
     let dir = std::path::absolute(dir).map_err(failed_at(dir))?;
@@ -62,7 +71,13 @@ fn create(admin: &Path, settings: &[String], printer: &mut Printer) -> Result<()
     }
     fs::create_dir(admin.join("root")).map_err(failed_at(admin))?;
     write_private(&admin.join("root/passphrase"), &pepper())?;
-    mpss(admin, &format!("ca init --name Trial {ROOT}"), &[], printer)?;
+    mpss(admin, &format!("ca init --name Compose {ROOT}"), &[], printer)?;
+    let mut settings = settings.to_vec();
+    for (partner, setting) in PARTNER_KEYS {
+        let key = pepper();
+        write_private(&admin.join(key_file(partner)), &key)?;
+        settings.push(format!("{setting}={key}"));
+    }
     let hosts = |plan: GroupPlan| NODES.map(|number| plan.host(number)).join(",");
     let mut sign = format!("ca sign --yes {ROOT}");
     for plan in GROUPS {
@@ -72,14 +87,14 @@ fn create(admin: &Path, settings: &[String], printer: &mut Printer) -> Result<()
             "--alias localhost --alias 127.0.0.1".to_owned(),
             // The bank distinguishes the provinces by these.
             format!("--set rails.bank_institution={}", institution(province)),
-            format!("--set rails.bank_terminal=TRIAL{province}1"),
+            format!("--set rails.bank_terminal=TEST{province}01"),
             format!("--set rails.bank_merchant=898{province}0148140001"),
         ];
         if plan != NATIONAL {
             init.push(format!("--national {}", hosts(NATIONAL)));
         }
-        init.extend(plan.users().map(|(user, roles)| format!("--user {user}={roles}")));
-        mpss(admin, &init.join(" "), settings, printer)?;
+        init.extend(plan.users().into_iter().map(|(user, roles)| format!("--user {user}={roles}")));
+        mpss(admin, &init.join(" "), &settings, printer)?;
         sign = format!("{sign} {name}/nodes/tls/{province}.csr");
     }
     mpss(admin, &sign, &[], printer)

@@ -16,10 +16,19 @@ pub(super) struct SeedState {
     #[serde(skip)]
     path: PathBuf,
     groups: BTreeMap<String, GroupState>,
-    /// The id of the product for visitors.
-    pub(super) roaming_product: Option<String>,
-    /// The id of the first roaming order. It is the last step.
-    pub(super) first_order: Option<String>,
+    /// Whether the portal's SP has its products.
+    pub(super) has_shop: bool,
+    pub(super) test_merchant: Option<TestMerchant>,
+    /// Whether the first flow has passed. It is the last step.
+    pub(super) is_accepted: bool,
+}
+
+/// The SP that `mpss accept` uses, with its key.
+#[derive(Serialize, Deserialize)]
+pub(super) struct TestMerchant {
+    pub(super) id: String,
+    pub(super) key_id: String,
+    pub(super) secret: String,
 }
 
 /// The users, channels and subscribers of one group.
@@ -31,14 +40,8 @@ pub(super) struct GroupState {
     pub(super) channel: String,
     /// How many phone numbers have been tried. One whose opening was interrupted is not used again.
     pub(super) numbers_used: usize,
-    pub(super) wallets: Vec<Wallet>,
-}
-
-/// A subscriber's funded account.
-#[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Wallet {
-    pub(super) msisdn: String,
-    pub(super) account_id: String,
+    /// The number of the subscriber whose wallet is funded for the portal; empty before the top-up.
+    pub(super) subscriber: String,
 }
 
 impl SeedState {

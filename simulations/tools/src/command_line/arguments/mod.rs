@@ -63,7 +63,7 @@ pub(super) enum Subcommand {
     /// webhooks go through a proxy that can drop, delay, refuse, repeat and forge them, and records the traffic. No
     /// data is kept.
     Sandbox(SandboxArguments),
-    /// Simulate an external system (SP, SMSC, bank …), or the trial nation of Compose
+    /// Simulate an external system (SP, SMSC, bank …), or set up the nation of Compose
     Simulate(SimulateArguments),
     /// Run a node with the unauthenticated benchmark endpoint on a loopback port; started by `mpss bench`
     #[command(hide = true)]
@@ -405,7 +405,7 @@ Set its behaviour while it runs; rates are per million:
        -d '{\"response_lost\": 100000, \"latency_ms\": 30, \"next\": [\"lost\", \"refused\"]}'
   rates: lost, response_lost, late (with late_ms), refused; dead: true")]
     Isag(IsmpArguments),
-    /// Set up and use the nation of deploy/compose/compose.yaml, from within its containers
+    /// Set up the nation of deploy/compose/compose.yaml, from within its containers
     Compose(ComposeArguments),
 }
 
