@@ -6,15 +6,15 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-use mpss_client::{Request, endpoints};
+use mpss_client::{PlaceOrderRequest, ProductRequest, Request, endpoints};
 use mpss_core::staff::built_in::USERS;
 use mpss_domain::staff::{Permission, Role};
 use mpss_domain::{Money, Msisdn, ProvinceId};
 use mpss_steps::{Caller, PartnerChange, SpBehaviour, UppOperation, UppOperationKind};
 use serde_json::{Value, json};
 
-use super::nation::{Nation, POLL_INTERVAL, amount, items, refusal, text};
-use super::numbers::{Account, Number, WALLET};
+use super::nation::{Nation, POLL_INTERVAL, amount, items, text};
+use super::numbers::{Number, WALLET};
 use super::partners::Partners;
 use super::plan::Plan;
 use super::test_bed::{Changes, issuer, orders_of};
@@ -57,7 +57,7 @@ impl CleanUp<'_> {
             note(format!("the prize pool of {id} is changed"), self.restore_pool(province, id, earlier).await);
         }
         for number in self.plan.numbers.values() {
-            note(format!("{} is not as it was", number.msisdn), Box::pin(self.restore_number(number)).await);
+            note(format!("test number {}", number.msisdn), Box::pin(self.restore_number(number)).await);
         }
         remains
     }
@@ -144,9 +144,6 @@ impl CleanUp<'_> {
                 _ if amount(&order["refund_pending"]).is_positive() => {}
                 "created" | "paying" | "reversing" => {}
                 "reserved" | "paid" | "delivering" | "delivered" | "partly_refunded" => {
-                    if order["award_id"].is_string() {
-                        return Err(format!("it is a bet of {} yuan that has won", text(&order["amount"])));
-                    }
                     self.request_return(province, &order).await?;
                 }
                 _ => return Ok(()),
@@ -179,7 +176,7 @@ impl CleanUp<'_> {
             return Ok(());
         }
         let refunded = self.nation.call(province, caller, refund).await;
-        refunded.map(drop).map_err(|_| format!("the reversal of {rest} yuan was {}", refusal(&reversed)))
+        refunded.map(drop).map_err(|_| format!("the reversal of {rest} yuan was refused ({})", reversed.code()))
     }
 
     async fn return_upp_order(&self, number: &str, msisdn: Msisdn) -> Result<(), String> {
@@ -209,19 +206,37 @@ impl CleanUp<'_> {
     async fn restore_number(&self, earlier: &Number) -> Result<(), String> {
         let Number { msisdn, home, .. } = *earlier;
         let mut reasons = Vec::new();
+        let mut note = |what: String, done: Result<(), String>| {
+            reasons.extend(done.err().map(|reason| format!("{what} ({reason})")));
+        };
         let now = Number::read(self.nation, home, msisdn).await?;
+        for (kind, account) in now.accounts.iter().filter(|(_, account)| account.status == "frozen") {
+            let request = endpoints::unfreeze_account(&account.id, &self.nation.payment_password).cast();
+            let unfrozen = self.nation.call(home, Caller::Subscriber(msisdn), request).await;
+            note(format!("its {kind} account stays frozen"), unfrozen.map(drop));
+        }
+        if let Some(wallet) = now.open(WALLET) {
+            note("its prize is not spent".to_owned(), Box::pin(self.spend_prizes(earlier, &wallet.id)).await);
+        }
+
+        // A reversal also returns money to a wallet that a step has closed.
+        let opened = self.changes.wallets.iter().filter(|(_, holder)| **holder == msisdn).map(|(id, _)| id.as_str());
+        let mut accounts: Vec<_> = opened.map(|id| (WALLET, id)).collect();
         for kind in [WALLET, "communication", "bank"] {
-            let Some(account) = now.open(kind) else { continue };
-            let password = &self.nation.payment_password;
-            if account.status == "frozen" {
-                let request = endpoints::unfreeze_account(&account.id, password).cast();
-                let unfrozen = self.nation.call(home, Caller::Subscriber(msisdn), request).await;
-                reasons.extend(unfrozen.err().map(|reason| format!("its {kind} account stays frozen ({reason})")));
-            }
-            if earlier.open(kind).is_none() {
-                let closed = self.close(&now, account).await;
-                reasons.extend(closed.err().map(|reason| format!("its {kind} account stays open ({reason})")));
-            }
+            let new =
+                now.open(kind).filter(|_| earlier.open(kind).is_none()).map(|account| (kind, account.id.as_str()));
+            accounts.extend(new.filter(|new| !accounts.contains(new)));
+        }
+        let is_own = |wallet: &String| self.changes.wallets.get(wallet) == Some(&msisdn) || now.has_account(wallet);
+        let mut cash: Money =
+            self.changes.cash.values().filter(|(wallet, _)| is_own(wallet)).map(|(_, amount)| *amount).sum();
+        for (kind, id) in accounts {
+            let closed = Box::pin(self.close(earlier, id)).await;
+            note(format!("its {kind} account stays open"), closed.map(|paid_out| cash -= paid_out));
+        }
+
+        if cash.is_positive() {
+            reasons.push(format!("{cash} yuan of its top-ups are not paid out"));
         }
         let balance = Number::read(self.nation, home, msisdn).await?.balance();
         if balance != earlier.balance() {
@@ -230,18 +245,57 @@ impl CleanUp<'_> {
         if reasons.is_empty() { Ok(()) } else { Err(reasons.join("; ")) }
     }
 
-    /// Closes an account. The agent pays out the cash in a wallet, which cancels the top-ups in the agent's account.
-    async fn close(&self, number: &Number, account: &Account) -> Result<(), String> {
-        let has_agent = self.nation.environment.province(number.home)?.agent_token.is_some();
-        let pays_out = has_agent && account.balance.is_positive();
+    /// Pays the prizes that a wallet has won to the test merchant, with a purchase. An agent cannot pay them out, so
+    /// the wallet could not be closed, and would reach its maximum balance after some runs.
+    async fn spend_prizes(&self, number: &Number, wallet: &str) -> Result<(), String> {
+        let Number { msisdn, home, .. } = *number;
+        let Some((sp, _)) = self.plan.pools.iter().find(|(_, (province, _))| *province == home) else { return Ok(()) };
+        let statement = self.nation.read(home, &format!("/v1/accounts/{wallet}/statement")).await?;
+        let is_new_prize =
+            |entry: &&Value| entry["kind"] == "award" && entry["log_index"].as_u64() > Some(number.log_index);
+        let prizes: Money =
+            items(&statement["entries"]).filter(is_new_prize).map(|entry| amount(&entry["amount"])).sum();
+        if !prizes.is_positive() {
+            return Ok(());
+        }
+        let price = prizes.to_string();
+        let upload = endpoints::upload_product(&ProductRequest::new(
+            sp,
+            "验收测试奖金退回",
+            "pay_per_use",
+            "local",
+            price.as_str(),
+        ));
+        let product = self.nation.call(home, Caller::Staff, upload.cast()).await?.text("product_id").to_owned();
+        let bought = async {
+            self.as_staff(home, endpoints::approve_product(&product)).await?;
+            self.as_staff(home, endpoints::publish_product(&product)).await?;
+            let buyer = msisdn.to_string();
+            let order = PlaceOrderRequest::new(&buyer, &product, &self.nation.payment_password);
+            let order: Request = endpoints::place_order(&order).cast();
+            self.nation.call(home, Caller::Subscriber(msisdn), order.with_field("account_kind", WALLET)).await.map(drop)
+        };
+        let bought = Box::pin(bought).await;
+        bought.and(self.withdraw(home, &product).await)
+    }
+
+    /// Closes an account, unless it is closed and empty. Returns the cash that the agent has paid out, which cancels
+    /// the top-ups in the agent's account.
+    async fn close(&self, number: &Number, id: &str) -> Result<Money, String> {
+        let account = self.nation.read(number.home, &format!("/v1/accounts/{id}")).await?;
+        let has_money = amount(&account["balance"]).is_positive();
+        if account["status"] == "closed" && !has_money {
+            return Ok(Money::ZERO);
+        }
+        let pays_out = has_money && self.nation.environment.province(number.home)?.agent_token.is_some();
         let caller = if pays_out { Caller::Staff } else { Caller::Subscriber(number.msisdn) };
-        let request: Request = endpoints::close_account(&account.id, &self.nation.payment_password).cast();
+        let request: Request = endpoints::close_account(id, &self.nation.payment_password).cast();
         let request = request.with_field("pay_out", pays_out);
         let deadline = Instant::now() + self.nation.step_timeout();
         loop {
             let response = self.nation.exchange(number.home, caller.clone(), request.clone()).await?;
             if response.is_success() {
-                return Ok(());
+                return Ok(amount(&response.body["paid_out"]));
             } else if response.code() != "open_orders_remain" || Instant::now() > deadline {
                 return Err(response.code().to_owned());
             }

@@ -14,7 +14,7 @@ use std::time::Instant;
 use mpss_domain::ProvinceId;
 use mpss_runtime::Clock;
 use mpss_steps::report::{self, Report, junit};
-use mpss_steps::{RunResult, Script, StepStatus, Title, Treatment};
+use mpss_steps::{RunResult, Script, Title, Treatment};
 
 use self::clean_up::CleanUp;
 use self::environment::Environment;
@@ -206,6 +206,7 @@ impl Acceptance<'_> {
 
         let mut settings = scope(self.nation);
         settings.push(setting("Partners", "外部系统", self.describe_partners()));
+        settings.extend(summary::given(&self.runs).map(|line| setting("Given", "已具备", line)));
         settings.push(setting("Money", "资金", format!("at most {} yuan moved", budget.total())));
         settings.extend(self.remains.iter().map(|line| setting("Not returned", "未退回", line.clone())));
         settings.push(setting("Ledgers at the end", "结束时的账簿", ledgers.clone()));
@@ -242,17 +243,11 @@ impl Acceptance<'_> {
         let bed = Box::pin(DeployedTestBed::new(nation, partners, plan, &self.is_interrupted)).await?;
         let mut run = Box::pin(mpss_steps::run(&bed, &plan.script)).await;
         let mut remains = Box::pin(CleanUp { nation, partners, plan, changes: bed.into_changes() }.run()).await;
-        for (step, result) in plan.script.steps().zip(run.steps()) {
-            if step.keyword() == "award"
-                && result.actual.starts_with("accepted")
-                && result.status != StepStatus::Skipped
-            {
-                remains.push(format!(
-                    "the prize of line {} ({} yuan) stays with its winner",
-                    step.line,
-                    step.value("prize")
-                ));
-            }
+        let steps = plan.script.steps().zip(run.steps());
+        for (step, _) in
+            steps.filter(|(step, result)| step.keyword() == "award" && result.actual.starts_with("accepted"))
+        {
+            remains.push(format!("the prize of line {} is paid: {} yuan", step.line, step.value("prize")));
         }
         self.remains.extend(remains.iter().map(|line| format!("{}: {line}", run.name)));
         Box::pin(diagnosis::explain(nation, plan, &mut run)).await;

@@ -235,7 +235,11 @@ impl Budget {
                 }
                 "transfer" => self.transfers += amount,
                 "fund-pool" => self.prize_pools += amount,
-                "award" => self.prizes += amount,
+                "award" => {
+                    self.prizes += amount;
+                    // The clean-up spends it.
+                    self.payments += amount;
+                }
                 _ => {}
             }
         }
@@ -245,10 +249,10 @@ impl Budget {
     fn rows(self) -> [(&'static str, Money, &'static str); 5] {
         [
             ("top-ups", self.top_ups, "cash is paid out again when the run closes a wallet that it has opened"),
-            ("payments", self.payments, "reversed afterwards, except bets that have won"),
+            ("payments", self.payments, "reversed afterwards, except bets and spent prizes"),
             ("transfers", self.transfers, "stay with the test number that receives them"),
             ("prize pools", self.prize_pools, "taken out again, less the prizes"),
-            ("prizes", self.prizes, "stay with the test number that wins them"),
+            ("prizes", self.prizes, "stay on a card or phone bill; a wallet spends them at the test merchant"),
         ]
     }
 

@@ -25,6 +25,8 @@ pub(super) struct Number {
     pub(super) accounts: BTreeMap<String, Account>,
     default_kind: String,
     is_locked: bool,
+    /// The position of the home province's log at the time of the read.
+    pub(super) log_index: u64,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -62,8 +64,14 @@ impl Number {
     pub(super) async fn read(nation: &Nation, home: ProvinceId, msisdn: Msisdn) -> Result<Self, String> {
         let request = endpoints::subscriber(&msisdn.to_string()).cast();
         let response = Box::pin(nation.exchange(home, Caller::Staff, request)).await?;
-        let mut number =
-            Self { msisdn, home, accounts: BTreeMap::new(), default_kind: String::new(), is_locked: false };
+        let mut number = Self {
+            msisdn,
+            home,
+            accounts: BTreeMap::new(),
+            default_kind: String::new(),
+            is_locked: false,
+            log_index: 0,
+        };
         if response.status == 404 {
             return Ok(number);
         } else if !response.is_success() {
@@ -79,6 +87,7 @@ impl Number {
             number.accounts.insert(text(&row["kind"]).to_owned(), account);
         }
         response.text("default_kind").clone_into(&mut number.default_kind);
+        number.log_index = response.body["log_index"].as_u64().unwrap_or_default();
         let recovery = nation.read(home, &format!("/v1/subscribers/{msisdn}/recovery")).await?;
         number.is_locked = recovery["password_locked_until"].is_string();
         Ok(number)
@@ -87,6 +96,10 @@ impl Number {
     /// Returns the account of this kind, unless it is closed.
     pub(super) fn open(&self, kind: &str) -> Option<&Account> {
         self.accounts.get(kind).filter(|account| account.status != "closed")
+    }
+
+    pub(super) fn has_account(&self, id: &str) -> bool {
+        self.accounts.values().any(|account| account.id == id)
     }
 
     pub(super) fn balance(&self) -> Money {
@@ -183,7 +196,7 @@ impl Demand {
         self.is_exclusive |= matches!(keyword, "change" | "make-default" | "close");
         let pays = step.get("buyer").or(step.get("payer")).is_some() || matches!(keyword, "sms" | "call");
         self.uses_default |= pays && kind.is_none();
-        self.keeps_money |= keyword == "recharge" || (keyword == "award" && kind.is_none_or(|kind| kind == WALLET));
+        self.keeps_money |= keyword == "recharge";
         self.runs_out_of_money |= runs_out_of_money(step);
     }
 
@@ -304,6 +317,7 @@ mod tests {
             accounts: accounts.iter().map(account).collect(),
             default_kind: WALLET.to_owned(),
             is_locked: false,
+            log_index: 0,
         }
     }
 

@@ -69,15 +69,18 @@ pub(super) fn unperformed(runs: &[RunResult]) -> Vec<String> {
     if after_failure > 0 {
         lines.push(format!("{after_failure} steps after a failed one"));
     }
-    let given = steps().filter(|step| step.status == StepStatus::Given);
+    lines.extend(given(runs));
+    lines
+}
+
+/// Describes the given steps, if there are any.
+pub(super) fn given(runs: &[RunResult]) -> Option<String> {
+    let given = runs.iter().flat_map(RunResult::steps).filter(|step| step.status == StepStatus::Given);
     let mut keywords: Vec<_> = given.filter_map(|step| step.text.split_whitespace().next()).collect();
     let count = keywords.len();
     keywords.sort_unstable();
     keywords.dedup();
-    if count > 0 {
-        lines.push(format!("{count} given steps ({}): what they prepare existed", keywords.join(", ")));
-    }
-    lines
+    (count > 0).then(|| format!("{count} given steps ({}): what they prepare existed", keywords.join(", ")))
 }
 
 #[cfg(test)]

@@ -19,7 +19,8 @@ use parking_lot::Mutex;
 use serde_json::json;
 
 use super::exports::{Exports, close_cdr_file};
-use super::nation::{Nation, POLL_INTERVAL, items, text};
+use super::nation::{Nation, POLL_INTERVAL, amount, items, text};
+use super::numbers::WALLET;
 use super::partners::Partners;
 use super::plan::Plan;
 use crate::demo::flows::recorded_messages;
@@ -39,8 +40,10 @@ pub(super) struct Changes {
     /// The ids of the accounts that a request has tried to freeze, and of the SPs that one has tried to suspend.
     pub(super) stopped: BTreeSet<String>,
     pub(super) partners: Vec<PartnerChange>,
-    /// The order of each refund.
-    refunds: BTreeMap<String, String>,
+    /// The holder of each wallet that the flow has opened, by its id.
+    pub(super) wallets: BTreeMap<String, Msisdn>,
+    /// The wallet and the amount of each top-up in cash, by its id.
+    pub(super) cash: BTreeMap<String, (String, Money)>,
 }
 
 pub(super) struct DeployedTestBed<'a> {
@@ -109,7 +112,7 @@ impl<'a> DeployedTestBed<'a> {
             self.changes.lock().upp_orders.insert(operation.order_number.clone(), operation.msisdn);
         }
         let province = call.province;
-        let is_of_upp = matches!(call.caller, Caller::Upp(_));
+        let caller = call.caller.clone();
         let reply = self.nation.send(call).await?;
 
         let response = Response::from(reply.clone());
@@ -118,13 +121,35 @@ impl<'a> DeployedTestBed<'a> {
             changes.products.insert(response.text("product_id").to_owned(), province);
         }
         let order = response.text("order_id");
-        if let Some(province) = issuer(order).filter(|_| !is_of_upp) {
+        if let Some(province) = issuer(order).filter(|_| !matches!(caller, Caller::Upp(_))) {
             changes.orders.insert(order.to_owned(), province);
-            let refunds = std::iter::once(&response.body).chain(items(&response.body["refunds"]));
-            let ids = refunds.filter_map(|refund| refund["refund_id"].as_str());
-            changes.refunds.extend(ids.map(|id| (id.to_owned(), order.to_owned())));
+        }
+        match (caller, segments.last().map(String::as_str)) {
+            _ if !response.is_success() => {}
+            (Caller::Subscriber(msisdn), Some("accounts")) if response.text("kind") == WALLET => {
+                changes.wallets.insert(response.text("account_id").to_owned(), msisdn);
+            }
+            (Caller::Staff, Some("top-ups")) => {
+                let top_up = (response.text("account_id").to_owned(), amount(&response.body["amount"]));
+                changes.cash.insert(response.text("top_up_id").to_owned(), top_up);
+            }
+            _ => {}
         }
         Some(reply)
+    }
+
+    /// Returns the order of each refund. A voucher names only the refund, and an order's timeline has its id.
+    async fn refunds(&self, names: &Names) -> Result<BTreeMap<String, String>, String> {
+        let mut refunds = BTreeMap::new();
+        let mut orders = self.changes.lock().orders.clone();
+        let has_refunds = self.plan.active_steps().any(|step| step.keyword().ends_with("refund"));
+        orders.retain(|id, _| has_refunds && names.contains_key(id));
+        for (id, province) in orders {
+            let order = self.nation.read(province, &format!("/v1/orders/{id}")).await?;
+            let words = items(&order["timeline"]).flat_map(|event| text(&event["detail"]).split(['(', ')']));
+            refunds.extend(words.filter(|word| word.starts_with('R')).map(|refund| (refund.to_owned(), id.clone())));
+        }
+        Ok(refunds)
     }
 }
 
@@ -242,7 +267,7 @@ impl TestBed for DeployedTestBed<'_> {
         Box::pin(async move {
             // The plan has skipped the assertions about a province without exports.
             let Some(exports) = self.exports.get(&province) else { return Ok(Books::default()) };
-            let refunds = self.changes.lock().refunds.clone();
+            let refunds = self.refunds(names).await?;
             exports.lock().await.read(self.nation, since.business_day(), names, &refunds).await
         })
     }

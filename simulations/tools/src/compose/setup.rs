@@ -78,6 +78,7 @@ fn create(admin: &Path, settings: &[String], printer: &mut Printer) -> Result<()
         write_private(&admin.join(key_file(partner)), &key)?;
         settings.push(format!("{setting}={key}"));
     }
+    settings.push(format!("ivr.state_key={}", pepper()));
     let hosts = |plan: GroupPlan| NODES.map(|number| plan.host(number)).join(",");
     let mut sign = format!("ca sign --yes {ROOT}");
     for plan in GROUPS {
