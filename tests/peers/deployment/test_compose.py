@@ -127,15 +127,15 @@ def test_up_makes_a_roaming_purchase(started, capsys):
 def test_printed_credentials_sign_in_over_tls_and_need_the_second_factor(project, started):
     project.run(COPY_CA)
     project.run(CURL)
-    url, password, key = started[0]["gd", "cai"]
+    url, password, key = started[0]["gd", "bao"]
     assert f"{url}/operator" in GUIDE
     # Unlike `ListenerClient`, this verifies the printed address, as a browser does.
     urllib.request.urlopen(f"{url}/operator/sign-in", context=ssl.create_default_context(cafile="gd.pem"), timeout=TIMEOUT).close()
-    console, factors = ListenerClient(url, "44", "gd.pem"), {"name": "cai", "password": password}
+    console, factors = ListenerClient(url, "44", "gd.pem"), {"name": "bao", "password": password}
     expect("a sign-in without a code", console.request("POST /v1/staff-sessions", None, factors | {"code": ""}).status, 422)
     expect("a built-in token", console.request("GET /v1/trial-balance", "dev-finance").status, 401)
     session = console.request_ok("POST /v1/staff-sessions", None, factors | {"code": one_time_code(key)})["token"]
-    assert console.request_ok("GET /v1/trial-balance", session)["accounts"]
+    assert console.request_ok("GET /v1/users", session)["users"]
 
 
 def test_nodes_are_healthy_confined_and_share_only_their_groups_backups(project, started):

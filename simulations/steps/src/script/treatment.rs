@@ -65,7 +65,21 @@ impl Script {
     ///
     /// A step depends on the names in it, and on those in the steps that define them: an order on its buyer, its
     /// product and that product's SP. A skipped assertion affects no step, and a skipped fault affects all later ones.
+    /// If nothing is left to test, the set-up is skipped too, because it would move money for nothing.
     pub fn skip_dependents(&mut self) {
+        self.propagate_skips();
+        let cases = self.cases.iter().filter(|case| case.kind != CaseKind::SetUp || self.cases.len() == 1);
+        let is_test = |step: &Step| step.treatment == Treatment::Perform && step.usage.class != Class::Control;
+        let first_skip =
+            self.steps().map(|step| &step.treatment).find(|treatment| matches!(treatment, Treatment::Skip(_)));
+        if let Some(skip) = first_skip.cloned().filter(|_| !cases.flat_map(|case| &case.steps).any(is_test)) {
+            for (_, step) in self.steps_mut().filter(|(_, step)| !matches!(step.treatment, Treatment::Skip(_))) {
+                step.treatment = skip.clone();
+            }
+        }
+    }
+
+    fn propagate_skips(&mut self) {
         let mut definitions = BTreeMap::<String, (Kind, BTreeSet<String>)>::new();
         // The line and the reason of the first cause, for each affected name and for all steps.
         let mut affected = BTreeMap::<String, (usize, String)>::new();
@@ -170,6 +184,15 @@ mod tests {
             let dependent = Treatment::Skip(format!("depends on line {line}: why"));
             assert!(skipped[1..].iter().all(|step| step.treatment == dependent), "{skipped:?}");
         }
+    }
+
+    #[test]
+    fn set_up_is_skipped_if_no_case_can_be_performed() {
+        let mut script = crate::flow("6.5.2").expect("a flow").script().expect("valid steps");
+        let skip = Treatment::Skip("why".to_owned());
+        script.steps_mut().find(|(_, step)| step.keyword() == "travel").expect("the step").1.treatment = skip;
+        script.skip_dependents();
+        assert!(script.steps().all(|step| matches!(step.treatment, Treatment::Skip(_))));
     }
 
     #[test]

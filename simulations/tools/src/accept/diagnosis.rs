@@ -34,7 +34,7 @@ pub(super) async fn explain(nation: &Nation, plan: &Plan, run: &mut RunResult) {
     for code in plan.provinces() {
         let mut causes = Vec::new();
         if let Err(reason) = nation.environment.staff(code, Permission::GroupRead) {
-            failed.actual.push_str(&format!("\nno cause is looked for in province {code}, because {reason}"));
+            failed.actual.push_str(&format!("\n    no cause is looked for in province {code}, because {reason}"));
             continue;
         }
         let checklist = nation.read(code, "/v1/go-live").await.unwrap_or_default();
@@ -49,7 +49,7 @@ pub(super) async fn explain(nation: &Nation, plan: &Plan, run: &mut RunResult) {
             causes.push(format!("The link of node {} to {} is down.", link["node"], text(&link["peer"])));
         }
         for cause in causes {
-            failed.actual.push_str(&format!("\nprobable cause in province {code}: {cause}"));
+            failed.actual.push_str(&format!("\n    probable cause in province {code}: {cause}"));
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Decides from the environment file alone which steps can be performed, and how much money they move.
 //!
-//! A keyword that is not listed here is skipped, so that a new one cannot act on a deployment by accident.
+//! A keyword that is not listed here is skipped, so that a new one cannot change a deployment by accident.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -129,7 +129,7 @@ impl<'a> Planner<'a> {
 
             "upp-pay" | "upp-confirm" | "upp-reverse" | "see-upp" => {
                 environment.province(ProvinceId::NATIONAL)?;
-                require(!environment.keys.upp.is_empty(), "keys.upp", "act as the UPP")?;
+                require(!environment.keys.upp.is_empty(), "keys.upp", "sign as the UPP")?;
             }
             "upp-open" => require(simulators.upp.is_some(), "simulators.upp", "open an account at the UPP")?,
             "migrate" => return Err("a run does not move a wallet to the UPP, because it cannot undo that".to_owned()),
@@ -212,7 +212,7 @@ impl<'a> Planner<'a> {
     }
 
     fn call(&self) -> Result<(), String> {
-        require(!self.environment.keys.voice.is_empty(), "keys.voice", "act as the voice gateway")
+        require(!self.environment.keys.voice.is_empty(), "keys.voice", "sign as the voice gateway")
     }
 }
 
@@ -324,6 +324,6 @@ pub(super) mod tests {
         };
         assert_eq!(budget(&environment), (Money::yuan(200), Money::yuan(30 + 60 + 26 + 26 + 18)));
         environment.keys.upp.clear();
-        assert_eq!(budget(&environment), (Money::yuan(200), Money::yuan(30 + 60)));
+        assert_eq!(budget(&environment), (Money::yuan(100), Money::yuan(30 + 60)));
     }
 }

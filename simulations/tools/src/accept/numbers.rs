@@ -230,7 +230,7 @@ impl Demand {
     /// Returns the reason for skipping the subscriber's steps if no number fits.
     fn shortage(&self) -> String {
         let mut wanted = "one more usable number".to_owned();
-        if self.is_exclusive || !self.new_kinds.is_empty() {
+        if self.is_exclusive || self.opens.iter().any(|kind| self.new_kinds.contains(kind)) {
             wanted.push_str(" without open accounts");
         }
         for kind in self.absent_kinds() {

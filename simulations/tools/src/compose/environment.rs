@@ -35,7 +35,7 @@ pub(super) fn write(admin: &Path, state: &mut SeedState) -> Result<PathBuf, Fail
 
 fn province(plan: GroupPlan, state: &mut SeedState) -> Value {
     let mut users = Vec::new();
-    for (name, roles) in plan.users() {
+    for (name, roles) in plan.users().into_iter().filter(|(_, roles)| *roles != "security") {
         let factors = &state.of(plan).users[name];
         let roles: Vec<_> = roles.split(',').collect();
         users.push(

@@ -25,7 +25,7 @@ pub(crate) struct AcceptArguments {
     pub dry_run: bool,
 
     /// Move the stated money without asking
-    #[arg(long, conflicts_with = "dry_run")]
+    #[arg(short, long, conflicts_with = "dry_run")]
     pub yes: bool,
 
     /// Exit 1 also if a step is skipped

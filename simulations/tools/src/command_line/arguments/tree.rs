@@ -7,7 +7,7 @@ use mpss_cli::{COMMAND_GROUPS, with_full_names};
 
 use super::command;
 
-/// The most commands that `mpss --help` may list.
+/// The most commands that `mpss --help` may list, besides `help`.
 const COMMANDS_MAX: usize = 20;
 
 /// Returns each command that has no subcommands, or needs none, with its full name and all its arguments.
@@ -38,7 +38,7 @@ fn help_lists_every_command_once_in_a_group_and_at_most_twenty() {
         let (list, _) = help.split_once("Options:").expect("the options follow the commands");
         let rows = list.lines().filter(|line| line.starts_with("  "));
         let mut listed: Vec<_> = rows.filter_map(|line| line.split_whitespace().next()).collect();
-        assert!(listed.len() <= COMMANDS_MAX, "{help}");
+        assert!(listed.iter().filter(|name| **name != "help").count() <= COMMANDS_MAX, "{help}");
         assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
         assert!(help.contains("Operators of a province:\n  init "), "{help}");
 
