@@ -142,19 +142,21 @@ async fn execute(plan: &RunPlan) -> Record {
         Err(reason) => runner.country.oracles().report_violation("setup succeeds", "source §5.2, §5.5", reason),
     }
     if !runner.country.oracles().is_violated()
-        && let Some(reason) = model_shortfall(&plan.scenario, &runner.country.tally().counts())
+        && let Some(reason) = model_shortfall(&runner.country.tally().counts())
     {
         runner.country.oracles().report_violation("the reference model covers the run", SIMULATOR, reason);
     }
     runner.record(plan, faults.as_ref())
 }
 
-/// Returns the reason if the reference model compared less of the log than `scenario` requires.
-fn model_shortfall(scenario: &Scenario, counts: &BTreeMap<String, u64>) -> Option<String> {
-    if !counts.contains_key("model entries compared") {
+/// Returns the reason if the reference model compared nothing, or skipped a purchase, reversal, refund or award without
+/// a reason.
+fn model_shortfall(counts: &BTreeMap<String, u64>) -> Option<String> {
+    if !counts.contains_key(crate::tally::MODEL_COMPARED) {
         return Some("the model compared no log entry".to_owned());
     }
-    counts.keys().find(|name| scenario.is_fully_modelled() && name.starts_with("model stopped at ")).cloned()
+    let unexplained = counts.keys().find(|name| name.starts_with(crate::tally::MODEL_UNEXPLAINED_PREFIX))?;
+    Some(format!("the {unexplained}; implement the command in simulations/sim/src/reference"))
 }
 
 impl Runner {
@@ -592,15 +594,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn model_may_stop_only_in_a_partly_modelled_scenario() {
-        let (full, mut partial) = (Scenario::default(), Scenario::default());
-        partial.workload.weights.card = 1;
+    fn model_shortfall_with_unexplained_record_names_it() {
         let mut counts = BTreeMap::new();
-        assert!(model_shortfall(&partial, &counts).is_some());
+        assert!(model_shortfall(&counts).is_some());
         counts.insert("model entries compared".to_owned(), 9);
-        assert_eq!(model_shortfall(&full, &counts), None);
-        counts.insert("model stopped at BindCard".to_owned(), 1);
-        assert_eq!(model_shortfall(&full, &counts).as_deref(), Some("model stopped at BindCard"));
-        assert_eq!(model_shortfall(&partial, &counts), None);
+        counts.insert("model did not compare BindCard".to_owned(), 1);
+        assert_eq!(model_shortfall(&counts), None);
+        counts.insert("model has no rule for entry 7 of 44".to_owned(), 1);
+        assert!(model_shortfall(&counts).is_some_and(|reason| reason.contains("entry 7 of 44")));
     }
 }

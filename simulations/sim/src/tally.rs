@@ -56,8 +56,10 @@ pub(crate) const ACCEPTED_PREFIX: &str = "accepted: ";
 pub(crate) const MOVED_PREFIX: &str = "moved money: ";
 /// Counter of the log entries that the reference model compared.
 pub(crate) const MODEL_COMPARED: &str = "model entries compared";
-/// Prefix of the counters of the log entries that the reference model did not compare. The command's name follows.
+/// Prefix of the counters of the log entries that the reference model did not compare. The command or the reason follows.
 pub(crate) const MODEL_SKIPPED_PREFIX: &str = "model did not compare ";
+/// Prefix of the counters of the purchases, reversals, refunds and awards that the model skipped without a reason.
+pub(crate) const MODEL_UNEXPLAINED_PREFIX: &str = "model has no rule for ";
 
 /// Counters by name. Cheap to clone.
 #[derive(Debug, Clone, Default)]

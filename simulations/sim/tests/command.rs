@@ -16,7 +16,6 @@ fn run_without_faults_completes_every_request() {
     assert_eq!(count(&report, "SMS resent over HTTP"), 0, "{report}");
     assert_eq!(count(&report, "SMS duplicated over SMPP"), 0, "{report}");
     assert_eq!(count(&report, "nodes that refused development tokens"), 4 * 3, "{report}");
-    // A command that the model does not implement would stop it early.
     assert_eq!(count(&report, "provinces replayed to the end"), 4, "{report}");
 }
 

@@ -85,7 +85,7 @@ impl Injector {
             Ok(Some(restored)) => {
                 let span = self.begin_span(injection, &province.to_string(), format!("to entry {}", restored.entry));
                 self.wait(injection.lasts_ms).await;
-                self.country.oracles().note_rollback();
+                self.country.oracles().note_rollback(province);
                 for (name, generation) in self.country.replace_group(province, restored) {
                     self.supervisor.restart(&name, generation).await;
                 }

@@ -115,6 +115,11 @@ pub enum Observation<'a> {
         /// The state.
         state: &'a State,
     },
+    /// A province is about to start again from its backup.
+    Restored {
+        /// The province.
+        province: ProvinceId,
+    },
     /// A replica sends entries to another.
     Appending {
         /// The province whose log it is.
@@ -324,9 +329,10 @@ impl Oracles {
     }
 
     /// Drops the properties that a restore to an earlier entry breaks.
-    pub(crate) fn note_rollback(&self) {
+    pub(crate) fn note_rollback(&self, province: ProvinceId) {
         self.has_rolled_back.store(true, Ordering::Relaxed);
         self.inner.lock().properties.retain(|property| property.survives_rollback());
+        self.observe(&Observation::Restored { province });
     }
 
     /// Returns `true` once a province has been restored.

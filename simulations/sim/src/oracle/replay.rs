@@ -1,26 +1,33 @@
-//! Model check: the reference model ([`crate::reference`]) applies the committed log and must produce the same replies,
-//! postings and final rows.
+//! Model check: the reference model ([`crate::reference`]) follows the committed log and must expect the same replies,
+//! records, rows and effects.
 //!
-//! The model implements only some commands (see [`Reference::knows`]). It stops reading a province's log at the first
-//! other command; the report names that command and counts the entries that were not compared.
+//! An entry counts as compared only if the model has taken nothing in it from the state machine. Any other entry is
+//! counted under its first omission.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::ProvinceId;
 
 use super::{FinalState, Observation, Property};
-use crate::reference::Reference;
-use crate::tally::Tally;
+use crate::reference::{Comparison, Reference};
+use crate::tally::{MODEL_COMPARED, MODEL_SKIPPED_PREFIX, MODEL_UNEXPLAINED_PREFIX, Tally};
 
 pub(super) struct Replay {
     models: BTreeMap<ProvinceId, Reference>,
-    stopped: BTreeSet<ProvinceId>,
+    /// The provinces whose log has gone back to an earlier entry.
+    restored: BTreeSet<ProvinceId>,
     tally: Tally,
 }
 
 impl Replay {
     pub(super) const fn new(tally: Tally) -> Self {
-        Self { models: BTreeMap::new(), stopped: BTreeSet::new(), tally }
+        Self { models: BTreeMap::new(), restored: BTreeSet::new(), tally }
+    }
+
+    fn count(&self, omission: Option<&str>) {
+        let Some(omission) = omission else { return self.tally.count(MODEL_COMPARED) };
+        self.tally.count("model entries not compared");
+        self.tally.count(&format!("{MODEL_SKIPPED_PREFIX}{omission}"));
     }
 }
 
@@ -33,31 +40,43 @@ impl Property for Replay {
         "source §4 to §6"
     }
 
-    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
-        let Observation::Applied { province, entry, first: true, .. } = seen else { return Vec::new() };
-        let unknown = entry.batch.commands.iter().find(|command| !Reference::knows(&command.command));
-        if let Some(command) = unknown.filter(|_| !self.stopped.contains(province)) {
-            self.tally.count(&format!("model stopped at {}", command.command.name()));
-            self.models.remove(province);
-            self.stopped.insert(*province);
-        }
-        if self.stopped.contains(province) {
-            self.tally.count("model entries not compared");
-            return Vec::new();
-        }
-        self.tally.count("model entries compared");
-        let model = self.models.entry(*province).or_insert_with(|| Reference::new(*province));
-        let violations = model.apply(entry.index, entry.batch, entry.replies, entry.journal);
-        violations.into_iter().map(|what| format!("entry {} of {province}: {what}", entry.index)).collect()
+    fn survives_rollback(&self) -> bool {
+        true
     }
 
-    fn check_final(&mut self, rest: &FinalState<'_>) -> Vec<String> {
+    fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
+        // After a restore there are no shadow states, so the models of all provinces start again from a replica's.
+        if let Observation::Restored { province } = seen {
+            self.restored.insert(*province);
+            self.models.clear();
+        }
+        let &Observation::Applied { province, entry, first, .. } = seen else { return Vec::new() };
+        let is_after_model = self.models.get(&province).is_none_or(|model| entry.index > model.index());
+        let is_next = if self.restored.contains(&province) { is_after_model } else { first };
+        if !is_next {
+            return Vec::new();
+        }
+        if !self.restored.is_empty() && !self.models.contains_key(&province) {
+            self.models.insert(province, Reference::resume(entry.state));
+            self.count(Some("the first entry after a restore"));
+            return Vec::new();
+        }
+        let model = self.models.entry(province).or_insert_with(|| Reference::new(province));
+        let Comparison { differences, omissions, unexplained } =
+            model.compare(entry.batch, entry.replies, entry.journal, entry.state);
+        self.count(omissions.first().map(String::as_str));
+        let name_entry = |what: String| format!("entry {} of {province}: {what}", entry.index);
+        for what in unexplained {
+            self.tally.count(&format!("{MODEL_UNEXPLAINED_PREFIX}{}", name_entry(what)));
+        }
+        differences.into_iter().map(name_entry).collect()
+    }
+
+    fn check_final(&mut self, _: &FinalState<'_>) -> Vec<String> {
         let mut violations = Vec::new();
         for (province, model) in &self.models {
-            let Some(leader) = rest.country.leader(*province) else { continue };
             self.tally.count("provinces replayed to the end");
-            let differs = rest.country.read(&leader, |state| model.compare(state)).unwrap_or_default();
-            violations.extend(differs.into_iter().map(|what| format!("{province}: {what}")));
+            violations.extend(model.check_state().into_iter().map(|what| format!("{province}: {what}")));
         }
         violations
     }

@@ -1,76 +1,95 @@
-//! Bills (缴费; source §4.4). A bill is paid once; its payer is found by scanning all orders.
+//! Bills (缴费; source §4.4). A bill is paid once. Bills have their own limits, and a small one for a known customer
+//! needs no password.
 
-use mpss_domain::base::ids::BillNumber;
-use mpss_domain::fulfilment::bills::Bill;
+use mpss_domain::fulfilment::bills::{Bill, BillCustomer, CUSTOMERS_MAX};
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Money, OrderId, OrderStatus, Outcome, Purchase, Refusal, SpId, State};
+use mpss_domain::{Account, AccountKind, Money, Order, OrderStatus, PasswordCheck, Payment, PaymentId, Refusal};
 
-use super::Reference;
-use super::difference::same;
-use super::orders::Sale;
+use super::step::{Step, require};
 
-impl Sale {
-    /// Returns `true` if the order has paid or is paying its bill.
-    fn has_its_bill(&self) -> bool {
-        !matches!(self.status(), OrderStatus::Declined | OrderStatus::Reversed | OrderStatus::Refunded)
-    }
-
-    /// A bill is refunded in full or not at all.
-    pub(super) fn check_whole_bill(&self, amount: Money) -> Result<(), Refusal> {
-        let part = self.bill.is_some() && amount != self.amount;
-        if part { Err(Refusal::WholeUnitsOnly) } else { Ok(()) }
-    }
-}
-
-impl Reference {
-    /// A bill product requires a bill, and a bill belongs to at most one order.
+impl Step<'_> {
+    /// A bill product requires a bill, and a bill belongs to at most one order that may still pay it.
     pub(super) fn check_bill(&self, terms: &Terms, bill: Option<Bill>) -> Result<(), Refusal> {
         let is_for_bills = terms.application == Application::BillPayment;
-        let Some(bill) = bill else {
-            return if is_for_bills { Err(Refusal::BillNeeded) } else { Ok(()) };
+        let Some(bill) = bill else { return require(!is_for_bills, Refusal::BillNeeded) };
+        require(is_for_bills, Refusal::NotForBills)?;
+        let holds_bill = |order: &&Order| {
+            use OrderStatus::{Declined, Expired, Refunded, Reversed};
+            order.sp == terms.sp
+                && !matches!(order.status, Declined | Expired | Reversed | Refunded)
+                && self.before.bill_of(order.id).is_some_and(|other| other.number == bill.number)
         };
-        if !is_for_bills {
-            return Err(Refusal::NotForBills);
-        }
-        match self.bill_payer(terms.sp, bill.number).map(|order| self.orders[&order].status()) {
+        match self.before.orders().find(holds_bill).map(|order| order.status) {
             None => Ok(()),
             Some(OrderStatus::Delivered) => Err(Refusal::BillPaid),
             Some(_) => Err(Refusal::BillBeingPaid),
         }
     }
 
-    fn bill_payer(&self, sp: SpId, number: BillNumber) -> Option<OrderId> {
-        let of_bill = |sale: &Sale| sale.sp == sp && sale.bill.is_some_and(|bill| bill.number == number);
-        self.orders.iter().find(|(_, sale)| of_bill(sale) && sale.has_its_bill()).map(|(id, _)| *id)
+    pub(super) fn check_bill_without_password(
+        &mut self,
+        account: &Account,
+        customer: Option<BillCustomer>,
+        amount: Money,
+    ) -> Result<(), Refusal> {
+        let policy = self.before.bill_policy();
+        let version = self.subscriber(account.msisdn).map(|subscriber| subscriber.credential.version);
+        let last = customer.and_then(|customer| self.memory.known_customers.get(&account.msisdn)?.get(&customer));
+        let is_known =
+            last.is_some_and(|(at, used)| Some(*used) == version && self.now.ms_since(*at) < policy.known_for_ms);
+        self.require_remembered(is_known, Refusal::PasswordNeeded)?;
+        let kinds = [AccountKind::Communication, AccountKind::StoredValue, AccountKind::Bank].into_iter();
+        let usages = kinds.filter_map(|kind| self.bill_usage((account.msisdn, kind)));
+        let used: Money = usages.map(|usage| usage.without_password).sum();
+        let limits = policy.without_password;
+        let fits = amount <= limits.per_payment.min(account.per_payment_limit) && used + amount <= limits.daily;
+        require(fits, Refusal::PasswordNeeded)
     }
 
-    /// Prunes the bill's earlier order if it may be pruned and the real state machine did not refuse because of it.
-    pub(super) fn follow_pruned_bill(&mut self, purchase: &Purchase, bill: Bill, found: &Outcome) {
-        let blocking = self.check_deal(purchase, (Some(bill), None)).err();
-        let not_requested = *found == Outcome::Refused(Refusal::DuplicateRequest);
-        if blocking != Some(Refusal::BillPaid) || *found == Outcome::Refused(Refusal::BillPaid) || not_requested {
+    pub(super) fn check_bill_limits(&self, account: &Account, amount: Money) -> Result<(), Refusal> {
+        let tier = self.subscriber(account.msisdn).map(|subscriber| subscriber.tier).unwrap_or_default();
+        let limits = self.before.bill_policy().limits(account.kind, tier);
+        let used = self.bill_usage((account.msisdn, account.kind)).unwrap_or_default().all;
+        require(amount <= limits.per_payment, Refusal::PerPaymentLimitExceeded)?;
+        require(used + amount <= limits.daily, Refusal::DailyLimitExceeded)
+    }
+
+    /// Counts a bill against the limits for bills. With the password, its customer becomes known.
+    pub(super) fn count_bill(
+        &mut self,
+        payment: PaymentId,
+        account: &Account,
+        customer: Option<BillCustomer>,
+        password: Option<PasswordCheck>,
+        amount: Money,
+    ) {
+        let usage = self.bill_usage_mut((account.msisdn, account.kind));
+        usage.all += amount;
+        let Some(password) = password else {
+            usage.without_password += amount;
+            self.memory.bills_without_password.insert(payment);
             return;
-        }
-        let sp = self.terms_of(purchase.product).map(|terms| terms.sp);
-        let payer = sp.and_then(|sp| self.bill_payer(sp, bill.number));
-        if let Some(order) = payer.filter(|order| self.order_may_be_gone(*order)) {
-            self.prune_order(order);
+        };
+        let Some(customer) = customer else { return };
+        let known = self.memory.known_customers.entry(account.msisdn).or_default();
+        known.insert(customer, (self.now, password.verifier_version));
+        let others = known.iter().filter(|(other, _)| **other != customer);
+        let oldest = others.map(|(other, (at, _))| (*at, *other)).min();
+        if let Some((_, oldest)) = oldest.filter(|_| known.len() > CUSTOMERS_MAX) {
+            known.remove(&oldest);
         }
     }
 
-    pub(super) fn compare_bills(&self, state: &State, out: &mut Vec<String>) {
-        for (id, sale) in self.orders.iter().filter(|(id, _)| state.order(**id).is_some()) {
-            same(out, format!("the bill of {id}"), &sale.bill, &state.bill_of(*id));
-            if let Some(bill) = sale.bill {
-                let kept = |order: &OrderId| state.order(*order).is_some();
-                let expected = self.bill_payer(sale.sp, bill.number).filter(kept);
-                same(
-                    out,
-                    format!("the payer of bill {}", bill.number),
-                    &expected,
-                    &state.bill_payer(sale.sp, bill.number),
-                );
-            }
+    /// Returns `amount` of a bill to today's limits.
+    pub(super) fn uncount_bill(&mut self, payment: &Payment, kind: AccountKind, amount: Money) {
+        let Some(msisdn) = payment.msisdn.filter(|_| payment.day == self.today && !self.memory.has_gaps) else {
+            return;
+        };
+        let is_without_password = self.memory.bills_without_password.contains(&payment.id);
+        let usage = self.bill_usage_mut((msisdn, kind));
+        usage.all -= amount;
+        if is_without_password {
+            usage.without_password -= amount;
         }
     }
 }

@@ -1,64 +1,51 @@
 //! Lottery draws (期次; source §4.4). A bet belongs to the draw that is open when it is placed.
 
+use mpss_domain::base::ids::IssuedId;
+use mpss_domain::command::SetDraw;
 use mpss_domain::fulfilment::lottery::Draw;
 use mpss_domain::products::{Application, Terms};
-use mpss_domain::{Command, LogTime, Outcome, ProductId, Refusal, State};
+use mpss_domain::{LogTime, Order, OrderId, Outcome, ProductId, Refusal};
 
-use super::Reference;
-use super::difference::same;
-use super::orders::Sale;
+use super::products::newest_terms;
+use super::step::{Step, require};
 
-impl Reference {
-    /// Checks, in order: product, lottery application, closing time in the future.
-    pub(super) fn set_draw(&mut self, product: ProductId, draw: Draw) -> Result<Outcome, Refusal> {
-        let terms = self.listed_product(product).map(|product| product.versions[product.versions.len() - 1].clone())?;
-        if terms.application != Application::Lottery {
-            return Err(Refusal::NotALottery);
-        }
-        if draw.closes_at <= self.now {
-            return Err(Refusal::DrawInPast);
-        }
-        self.draws.insert(product, draw);
-        self.closing.insert((product, draw.id), draw.closes_at);
+impl Step<'_> {
+    /// Checks, in order: product, lottery application, closing time in the future, cancellation.
+    pub(super) fn set_draw(&mut self, &SetDraw { product, draw }: &SetDraw) -> Result<Outcome, Refusal> {
+        require(newest_terms(self.listed_product(product)?).application == Application::Lottery, Refusal::NotALottery)?;
+        require(draw.closes_at > self.now, Refusal::DrawInPast)?;
+        let known = self.before.draw_record(product, draw.id);
+        require(known.is_none_or(|known| known.cancelled.is_none()), Refusal::DrawCancelled)?;
+        let after = self.found.state;
+        self.expect("the open draw", &Some(draw), &after.draw_of_product(product));
+        self.expect("its close", &Some(draw.closes_at), &after.draw_record(product, draw.id).map(|row| row.closes_at));
         Ok(Outcome::Product(product))
-    }
-
-    /// Returns `true` if the command postpones or reopens a draw, which needs approval.
-    pub(super) fn reopens_draw(&self, command: &Command) -> bool {
-        let Command::SetDraw(request) = command else { return false };
-        self.closing
-            .get(&(request.product, request.draw.id))
-            .is_some_and(|closes_at| *closes_at < request.draw.closes_at)
     }
 
     /// Returns the open draw if the product is currently a lottery.
     pub(super) fn open_draw(&self, product: ProductId, terms: &Terms) -> Result<Option<Draw>, Refusal> {
-        let Some(draw) = self.draws.get(&product).filter(|_| terms.application == Application::Lottery) else {
-            return Ok(None);
-        };
-        if self.now < draw.closes_at { Ok(Some(*draw)) } else { Err(Refusal::DrawClosed) }
+        let draw = self.before.draw_of_product(product).filter(|_| terms.application == Application::Lottery);
+        require(draw.is_none_or(|draw| self.now < draw.closes_at), Refusal::DrawClosed).map(|()| draw)
     }
 
-    /// A bet cannot be returned after its draw has closed.
-    pub(super) fn check_not_at_stake(&self, sale: &Sale) -> Result<(), Refusal> {
-        let drawn = self.closes_at(sale).is_some_and(|closes_at| self.now >= closes_at);
-        if drawn { Err(Refusal::DrawClosed) } else { Ok(()) }
+    /// A bet cannot be returned after its draw has closed. In a lottery without draws, each award closes the other bets.
+    pub(super) fn check_not_at_stake(&mut self, order: &Order) -> Result<(), Refusal> {
+        if let Some(closes_at) = self.closing_time(order) {
+            return require(self.now < closes_at, Refusal::DrawClosed);
+        }
+        let is_drawn = self.memory.last_awards.get(&order.product.id).is_some_and(|at| order.id.issued_at() <= *at);
+        self.require_remembered(!is_drawn || self.is_awarded(order.id), Refusal::DrawClosed)
     }
 
     /// Returns the current closing time of a bet's draw, which the SP may have moved.
-    pub(super) fn closes_at(&self, sale: &Sale) -> Option<LogTime> {
-        let draw = sale.draw?;
-        let moved = self.closing.get(&(sale.product.id, draw.id));
-        Some(moved.copied().unwrap_or(draw.closes_at))
+    pub(super) fn closing_time(&self, order: &Order) -> Option<LogTime> {
+        let draw = self.details(order.id)?.draw?;
+        Some(self.before.draw_record(order.product.id, draw.id).map_or(draw.closes_at, |row| row.closes_at))
     }
 
-    pub(super) fn compare_draws(&self, state: &State, out: &mut Vec<String>) {
-        for product in self.products.keys() {
-            let expected = self.draws.get(product).copied();
-            same(out, format!("the draw of {product}"), &expected, &state.draw_of_product(*product));
-        }
-        for (id, sale) in self.orders.iter().filter(|(id, _)| state.order(**id).is_some()) {
-            same(out, format!("the draw of {id}"), &sale.draw, &state.draw_of(*id));
-        }
+    pub(super) fn is_on_cancelled_draw(&self, id: OrderId) -> bool {
+        let bet = self.order(id).zip(self.before.draw_of(id));
+        let draw = bet.and_then(|(order, draw)| self.before.draw_record(order.product.id, draw.id));
+        draw.is_some_and(|draw| draw.cancelled.is_some()) && !self.is_awarded(id)
     }
 }

@@ -1,327 +1,258 @@
-//! Purchases (购买; source §4.2, §6.3). Refusals are checked in this order: request id, quantity
-//! and amount, number, product, reference, open amount, SP, scope, stock, bill, recipient, draw; then in the home province: account, password,
-//! status, limits, funds.
+//! Purchases in the serving province (购买; source §4.2, §6.3). Refusals are checked in this order: quantity and amount,
+//! number, product, terminal, reference, open amount, SP, scope, stock, bill, recipient, draw; then, for a local buyer,
+//! the payer.
 
-use std::collections::BTreeMap;
-
-use mpss_domain::base::encrypted::EncryptedRecipient;
-use mpss_domain::base::ids::IssuedId;
-use mpss_domain::fulfilment::bills::Bill;
-use mpss_domain::fulfilment::lottery::Draw;
+use mpss_domain::base::ids::{IssuedId, TerminalId};
+use mpss_domain::compliance::tills::{SaleRecord, Terminal};
+use mpss_domain::fulfilment::shipping::Shipment;
 use mpss_domain::orders::OrderEvent;
-use mpss_domain::products::{ProductRef, ProductStatus, Terms};
-use mpss_domain::state::journal::PostingReason;
+use mpss_domain::orders::confirmation::StepUpSubject;
+use mpss_domain::products::{Application, ProductRef, ProductStatus, Terms};
+use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{
-    AccountId, AccountKind, AccountSelector, Effect, HiddenReason, LedgerAccount, LogTime, Money, Msisdn, OrderId,
-    Outcome, PaymentId, ProductId, ProvinceId, Purchase, Refusal, Scope, SmsContent, SpId,
+    Channel, Effect, EffectId, HiddenReason, LogTime, Money, Order, OrderId, OrderReference, OrderStatus, Outcome,
+    ProvinceId, Purchase, PurchaseKind, Refusal, Scope, SpId,
 };
 
-use super::Reference;
-use super::accounts::check_in_use;
-use super::bill_limits::{Authorization, BillPayment};
-use super::days::day_of;
-use super::orders::Sale;
-use super::payments::Decision;
+use super::confirmations::Reason;
+use super::payer::Authorization;
+use super::payments::Debit;
 use super::pin_cards::CARDS_PER_ORDER_MAX;
-use super::wallet::Movement;
+use super::products::newest_terms;
+use super::rows::OrderDetails;
+use super::shipping::check_recipient;
+use super::step::{Step, require};
 
-/// Maximum number of free orders per subscriber and day.
-const FREE_ORDERS_MAX: usize = 10;
+/// Number of waiting orders below which no order is refused because its SP or home province is busy.
+const ALWAYS_ADMITTED: usize = 64;
 
-/// Checks that an amount is within the range of one request.
-pub(super) fn check_amount(amount: Money) -> Result<(), Refusal> {
-    if amount <= Money::ZERO || amount > Money::REQUEST_MAX {
-        return Err(Refusal::AmountOutOfRange);
-    }
-    Ok(())
-}
-
-/// Price and terms of an order.
-pub(super) struct Quote {
-    amount: Money,
-    from_vault: bool,
-    draw: Option<Draw>,
-}
-
-/// A payment that passed every check.
-pub(super) struct Debit<'a> {
-    pub(super) payment: PaymentId,
-    pub(super) order: OrderId,
-    pub(super) serving: ProvinceId,
-    pub(super) msisdn: Msisdn,
-    pub(super) account: AccountId,
-    pub(super) amount: Money,
-    pub(super) epoch: u64,
-    pub(super) against: LedgerAccount,
-    pub(super) title: &'a str,
-    pub(super) bill: Option<BillPayment>,
-}
-
-impl Reference {
-    pub(super) fn place_order(
-        &mut self,
-        purchase: &Purchase,
-        (bill, to): (Option<Bill>, Option<&EncryptedRecipient>),
-        by: Option<Authorization>,
-    ) -> Result<Outcome, Refusal> {
-        let &Purchase { msisdn, home, epoch, location, product, quantity, account, channel, password_check, .. } =
-            purchase;
-        let Quote { amount, from_vault, draw } = self.check_deal(purchase, (bill, to))?;
-        let terms = self.terms_of(product).expect("just checked").clone();
-        let version = u32::try_from(self.products[&product].versions.len()).expect("versions are counted in 32 bits");
-        let product = ProductRef { id: product, version };
-        let paid_here = home == self.province;
-        let payer = if paid_here {
-            // A node that sent no password check assumed another home province.
-            let by = by
-                .or(password_check.filter(|_| bill.is_none()).map(Authorization::Password))
-                .ok_or(Refusal::PasswordChanged)?;
-            Some(self.check_payer(msisdn, account, by, amount)?)
-        } else {
-            None
-        };
-
-        let id: OrderId = self.ids.next(self.now, self.province);
-        let payment: PaymentId = self.ids.next(self.now, self.province);
-        // An order that is paid here records the kind of the default account.
-        let is_resolved = account == AccountSelector::Default && paid_here;
-        let account = if is_resolved { AccountSelector::Kind(AccountKind::StoredValue) } else { account };
-        let sale = Sale {
-            payment,
-            msisdn,
-            home,
-            location,
-            product,
-            sp: terms.sp,
-            scope: terms.scope,
-            quantity,
-            amount,
-            reference: purchase.reference.clone(),
-            account,
-            channel,
-            epoch,
-            pay_by: LogTime(self.now.0.saturating_add(self.policy.payment_timeout_ms)),
-            deliver_by: LogTime(0),
-            timeline: Vec::new(),
-            from_vault,
-            bill,
+impl<'a> Step<'a> {
+    pub(super) fn place_order(&mut self, purchase: &Purchase) -> Result<Outcome, Refusal> {
+        let amount = self.total_of(purchase)?;
+        let terms = self.check_sale(purchase, amount)?;
+        let draw = self.open_draw(purchase.product, terms)?;
+        let details = OrderDetails {
+            reference: purchase.reference.as_deref().copied(),
+            bill: purchase.kind.bill(),
             draw,
-            to: to.cloned(),
-            sent: None,
-            has_tickets: false,
-            gates: BTreeMap::new(),
+            terminal: purchase.kind.terminal(),
+            shipment: purchase.kind.recipient().map(|to| Shipment {
+                to: Some(to.clone()),
+                sent: None,
+                received_at: None,
+            }),
+            ..OrderDetails::default()
         };
-        self.orders.insert(id, sale);
-        if from_vault {
-            self.reserve(id);
-        }
-        self.event(id, OrderEvent::Created);
-        if let Some((payer, bill)) = payer {
-            self.debit(&Debit {
-                payment,
-                order: id,
-                serving: self.province,
-                msisdn,
-                account: payer,
-                amount,
-                epoch,
-                against: LedgerAccount::SpPayable(terms.sp),
-                title: &terms.title,
-                bill,
-            });
-            self.paid(id);
+        let id = if purchase.home == self.province {
+            self.place_local(purchase, amount, details)?
         } else {
-            self.event(id, OrderEvent::PaymentRequested);
-            let takeover = LogTime(self.now.0.saturating_add(self.policy.payment_takeover_ms));
-            self.effect_not_before(takeover, Effect::ResolvePayment { order: id, home });
+            self.place_remote(purchase, amount, details)?
+        };
+        // A till must have its answer in time.
+        let answer_by = self.after_ms(self.before.compliance_policy().tills.answer_within_ms);
+        let order = self.order_mut(id);
+        if matches!(purchase.kind, PurchaseKind::Till(_)) && order.status == OrderStatus::Paying {
+            order.wait_deadline = order.wait_deadline.min(answer_by);
         }
         Ok(Outcome::Order(id))
     }
 
-    /// Runs the checks of the serving province.
-    pub(super) fn check_deal(
-        &self,
-        purchase: &Purchase,
-        (bill, to): (Option<Bill>, Option<&EncryptedRecipient>),
-    ) -> Result<Quote, Refusal> {
-        let &Purchase { msisdn, home, epoch, location, product, quantity, .. } = purchase;
-        let known = self.products.get(&product);
-        // A quantity can be too large even for an unknown product, which counts as one fen.
-        let price = known.map_or(1, |product| product.versions[product.versions.len() - 1].price.as_fen());
-        let mut fen = i128::from(price) * i128::from(quantity);
-        if let (Some(bill), Some(_)) = (bill, known) {
-            // The price is the maximum amount of one bill.
-            let fits = quantity == 1 && bill.amount.as_fen() <= price;
-            fen = if fits { i128::from(bill.amount.as_fen().max(0)) } else { 0 };
+    /// Returns the amount of a purchase. A quantity can be too large even for an unknown product.
+    fn total_of(&self, purchase: &Purchase) -> Result<Money, Refusal> {
+        let terms = self.before.product(purchase.product).map(newest_terms);
+        let price = terms.map_or(Money::fen(1), |terms| terms.price);
+        let bill = purchase.kind.bill().filter(|_| terms.is_some());
+        let stated = bill.map(|bill| bill.amount).or(purchase.amount.filter(|_| terms.is_some()));
+        let is_one_unit = stated.is_some() || terms.is_some_and(|terms| terms.has_open_amount);
+        let is_reservation = matches!(purchase.kind, PurchaseKind::Confirmed(request) if request.reserve);
+        let fen = i128::from(stated.unwrap_or(price).as_fen()) * i128::from(purchase.quantity);
+        let is_free = price == Money::ZERO && purchase.quantity == 1 && stated.is_none() && !is_reservation;
+        // The price of a bill product is the maximum amount of one bill.
+        let is_valid = (fen > 0 || is_free)
+            && fen <= i128::from(Money::REQUEST_MAX.as_fen())
+            && (purchase.quantity == 1 || !is_one_unit)
+            && bill.is_none_or(|bill| bill.amount <= price)
+            && (purchase.quantity <= CARDS_PER_ORDER_MAX || !self.sells_from_vault(purchase.product));
+        require(is_valid, Refusal::AmountOutOfRange)?;
+        Ok(Money::fen(i64::try_from(fen).expect("at most what one request may move")))
+    }
+
+    fn check_sale(&mut self, purchase: &Purchase, amount: Money) -> Result<&'a Terms, Refusal> {
+        self.check_home(purchase.msisdn, purchase.home, purchase.epoch)?;
+        let product = self.before.product(purchase.product).ok_or(Refusal::ProductNotFound)?;
+        let terms = newest_terms(product);
+        let terminal = purchase.kind.terminal();
+        if let Some(terminal) = terminal {
+            self.check_terminal(terminal, purchase, terms)?;
         }
-        if let (None, Some(terms)) = (bill, self.terms_of(product))
-            && (purchase.amount.is_some() || terms.has_open_amount)
-        {
-            let stated = purchase.amount.map_or(price, Money::as_fen);
-            fen = if quantity == 1 { stated.max(0).into() } else { 0 };
+        if let Some(other) = purchase.reference.as_deref().and_then(|used| self.order_with_reference(terms.sp, *used)) {
+            // A till learns only of its own sales.
+            let is_visible = terminal.is_none() || self.before.terminal_of(other) == terminal;
+            return Err(Refusal::ReferenceUsed(is_visible.then_some(other)));
         }
-        let is_free = price == 0 && quantity == 1 && bill.is_none() && purchase.amount.is_none();
-        if fen == 0 && !is_free || fen > i128::from(Money::REQUEST_MAX.as_fen()) {
-            return Err(Refusal::AmountOutOfRange);
+        require(product.status == ProductStatus::Published, Refusal::ProductNotPublished)?;
+        check_stated_amount(purchase, terms)?;
+        self.check_sp_active(terms.sp)?;
+        check_visible(terms.scope, self.province, purchase.home, purchase.location)?;
+        if let PurchaseKind::Quoted(quoted) | PurchaseKind::Shipped(_, Some(quoted)) = purchase.kind {
+            require(quoted == amount, Refusal::PriceChanged)?;
         }
-        let amount = Money::fen(i64::try_from(fen).expect("at most what one request may move"));
-        let from_vault = known.is_some_and(|product| self.sells_from_vault(product));
-        if from_vault && quantity > CARDS_PER_ORDER_MAX {
-            return Err(Refusal::AmountOutOfRange);
+        if self.sells_from_vault(product.id) {
+            require(self.for_sale(product.id).len() >= purchase.quantity as usize, Refusal::OutOfStock)?;
         }
-        if home == ProvinceId::NATIONAL {
-            return Err(Refusal::NotHome);
-        }
-        self.check_home(msisdn, home, epoch)?;
-        let product = known.ok_or(Refusal::ProductNotFound)?;
-        let terms = &product.versions[product.versions.len() - 1];
-        if let Some(order) = self.order_with_reference(terms.sp, purchase) {
-            return Err(Refusal::ReferenceUsed(Some(order)));
-        }
-        if product.status != ProductStatus::Published {
-            return Err(Refusal::ProductNotPublished);
-        }
-        match purchase.amount {
-            None if terms.has_open_amount && ["pos", "isag", "api"].contains(&purchase.channel.name()) => {
-                return Err(Refusal::AmountNeeded);
+        // Orders that nobody has confirmed yet may take only a part of the stock and of the SP's daily limit.
+        let is_unconfirmed = matches!(purchase.kind, PurchaseKind::Confirmed(_));
+        self.follow_refusal(|found| is_unconfirmed && found == Refusal::PasswordNeeded)?;
+        self.check_bill(terms, purchase.kind.bill())?;
+        check_recipient(terms, purchase.kind.recipient())?;
+        self.follow_busy(Refusal::SpBusy, |order| order.status == OrderStatus::Delivering && order.sp == terms.sp)?;
+        Ok(terms)
+    }
+
+    /// Follows the refusal for a busy partner. The model does not estimate throughput; it requires only that enough
+    /// orders wait for that partner.
+    fn follow_busy(&mut self, refusal: Refusal, is_waiting: impl Fn(&Order) -> bool) -> Result<(), Refusal> {
+        let state = self.before;
+        let waiting = || state.orders().filter(|order| is_waiting(order)).count();
+        self.follow_refusal(|found| found == refusal && waiting() >= ALWAYS_ADMITTED)
+    }
+
+    /// Checks, in order: terminal, a reversal that has overtaken the sale, the product's SP and application.
+    fn check_terminal(&self, id: TerminalId, purchase: &Purchase, terms: &Terms) -> Result<(), Refusal> {
+        let is_sign = matches!(purchase.kind, PurchaseKind::Sign(_));
+        let terminal = &self.usable_terminal(id, is_sign)?.terms;
+        let sale = purchase.reference.as_deref().and_then(|reference| self.before.till_sale(id, *reference));
+        require(sale != Some(SaleRecord::Cancelled), Refusal::SaleReversed)?;
+        let is_on_sign = terminal.product == purchase.product || terminal.roaming_product == Some(purchase.product);
+        require(terms.sp == terminal.sp && (is_on_sign || !is_sign), Refusal::ProductNotFound)?;
+        require(terms.application == Application::PayPerUse, Refusal::NotPayPerUse)
+    }
+
+    pub(super) fn usable_terminal(&self, id: TerminalId, is_sign: bool) -> Result<&'a Terminal, Refusal> {
+        let terminal = self.before.terminal(id).filter(|row| row.terms.kind.is_sign() == is_sign);
+        let terminal = terminal.ok_or(Refusal::TerminalNotFound)?;
+        require(terminal.blocked_at.is_none(), Refusal::TerminalBlocked).map(|()| terminal)
+    }
+
+    /// Returns the newest order of `sp` with a reference, if it is open or within the retention period.
+    pub(super) fn order_with_reference(&self, sp: SpId, reference: OrderReference) -> Option<OrderId> {
+        let mut newest_first = self.before.orders_before(LogTime(u64::MAX));
+        let order =
+            newest_first.find(|order| order.sp == sp && self.before.reference_of(order.id) == Some(reference))?;
+        (!self.is_past_retention(order.id.issued_at()) || !order.status.is_final()).then_some(order.id)
+    }
+
+    fn place_local(&mut self, purchase: &Purchase, amount: Money, details: OrderDetails) -> Result<OrderId, Refusal> {
+        // A node that sent neither a code nor a password check assumed another home province.
+        let password = purchase.password_check.ok_or(Refusal::PasswordChanged);
+        let (by, subject) = match &purchase.kind {
+            PurchaseKind::Confirmed(request) => {
+                self.check_confirmable(purchase.msisdn)?;
+                let id = self.create_order(purchase, amount, details);
+                self.event(id, OrderEvent::ConfirmationRequested);
+                let sp = self.order_mut(id).sp;
+                let merchant = self.before.sp(sp).map_or("", |sp| &sp.name);
+                let debit = self.debit_of(id);
+                self.request_confirmation(debit, Reason::Consent(merchant, *request));
+                return Ok(id);
             }
-            Some(stated) if !terms.has_open_amount && stated != terms.price => return Err(Refusal::AmountNotOpen),
-            Some(stated) if stated > terms.price => return Err(Refusal::AmountAbovePrice),
-            _ => {}
-        }
-        if self.sps[&terms.sp].suspended {
-            return Err(Refusal::SpSuspended);
-        }
-        check_visible(terms.scope, self.province, home, location)?;
-        if matches!(purchase.kind, mpss_domain::PurchaseKind::Quoted(quoted) | mpss_domain::PurchaseKind::Shipped(_, Some(quoted)) if quoted != amount)
-        {
-            return Err(Refusal::PriceChanged);
-        }
-        if from_vault && self.for_sale(product.id).len() < quantity as usize {
-            return Err(Refusal::OutOfStock);
-        }
-        self.check_bill(terms, bill)?;
-        self.check_recipient(terms, to)?;
-        let draw = self.open_draw(product.id, terms)?;
-        Ok(Quote { amount, from_vault, draw })
-    }
-
-    /// Returns the newest order of `sp` with the reference of `purchase`, if it is open or within the retention period.
-    fn order_with_reference(&self, sp: SpId, purchase: &Purchase) -> Option<OrderId> {
-        purchase.reference.as_ref()?;
-        let (id, sale) = self.orders.iter().rfind(|(_, sale)| sale.sp == sp && sale.reference == purchase.reference)?;
-        let age_ms = self.now.0.saturating_sub(id.issued_at().0);
-        (age_ms <= self.policy.retention_ms || !sale.status().is_final()).then_some(*id)
-    }
-
-    /// Returns the current terms of a product.
-    pub(super) fn terms_of(&self, product: ProductId) -> Option<&Terms> {
-        self.products.get(&product).and_then(|product| product.versions.last())
-    }
-
-    /// Runs the checks of the home province, from the password on.
-    pub(super) fn check_payer(
-        &mut self,
-        msisdn: Msisdn,
-        selector: AccountSelector,
-        by: Authorization,
-        amount: Money,
-    ) -> Result<(AccountId, Option<BillPayment>), Refusal> {
-        let named = match selector {
-            AccountSelector::Id(id) => Some(id),
-            AccountSelector::Kind(kind) => self.newest_account(msisdn, kind),
-            // The model has no other kind of account.
-            AccountSelector::Default => self.newest_account(msisdn, AccountKind::StoredValue),
-        };
-        let Some(id) = named.filter(|id| self.wallets.get(id).is_some_and(|wallet| wallet.msisdn == msisdn)) else {
-            // Only the password reveals that the account is missing.
-            return match by {
-                Authorization::Password(check_result) | Authorization::Bill(_, Some(check_result)) => {
-                    self.check_password_of(msisdn, check_result).and(Err(Refusal::AccountNotFound))
-                }
-                Authorization::Bill(_, None) => self.check_unlocked(msisdn, true).and(Err(Refusal::PasswordNeeded)),
-            };
-        };
-        let wallet = &self.wallets[&id];
-        if wallet.kind != AccountKind::StoredValue {
-            return Err(Refusal::AccountKindUnsupported);
-        }
-        let (kind, limit) = (wallet.kind, wallet.per_payment_limit);
-        match by {
-            Authorization::Password(check_result) | Authorization::Bill(_, Some(check_result)) => {
-                self.check_password(msisdn, id, check_result)?
+            PurchaseKind::Till(sale) => (Authorization::Code(sale.code.ok_or(Refusal::PasswordChanged)?), None),
+            PurchaseKind::Sign(_) => (Authorization::Password(password?), None),
+            PurchaseKind::Bill { bill, without_password: true } => (Authorization::Bill(bill.customer, None), None),
+            PurchaseKind::Bill { bill, .. } => {
+                (Authorization::Bill(bill.customer, Some(password?)), Some(StepUpSubject::Bill(bill.customer)))
             }
-            Authorization::Bill(customer, None) => self.check_no_password(msisdn, customer, (amount, limit))?,
-        }
-        let wallet = &self.wallets[&id];
-        let has_password = !matches!(by, Authorization::Bill(_, None));
-        let disclosed = |refusal| if has_password { refusal } else { Refusal::PasswordNeeded };
-        check_in_use(wallet).map_err(disclosed)?;
-        if matches!(by, Authorization::Bill(..)) {
-            self.check_bill_limits(msisdn, kind, amount).map_err(disclosed)?;
+            PurchaseKind::Plain | PurchaseKind::Shipped(..) | PurchaseKind::Quoted(_) => {
+                (Authorization::Password(password?), Some(StepUpSubject::Purchase))
+            }
+        };
+        let payer = self.check_payer(purchase.msisdn, purchase.account, by, amount)?;
+        let step_up = self.follow_step_up(purchase.msisdn)?.zip(subject);
+        let id = self.create_order(purchase, amount, details);
+        if let Some((code, subject)) = step_up {
+            self.event(id, OrderEvent::ConfirmationRequested);
+            let debit = self.debit_of(id);
+            self.request_confirmation(debit, Reason::StepUp { code, subject, reserve: false });
         } else {
-            self.check_limits(id, amount)?;
+            self.pay_here(id, payer, false);
         }
-        if amount > wallet.balance() {
-            return Err(disclosed(Refusal::InsufficientFunds));
-        }
-        if amount == Money::ZERO && self.free_orders_today(msisdn) >= FREE_ORDERS_MAX {
-            return Err(Refusal::DailyLimitExceeded);
-        }
-        Ok((id, Self::of_bill(kind, by)))
+        Ok(id)
     }
 
-    /// Counts reversed orders too.
-    fn free_orders_today(&self, msisdn: Msisdn) -> usize {
-        let paid = self.payments.values().filter(|payment| payment.account.is_some() && payment.msisdn == Some(msisdn));
-        paid.filter(|payment| payment.amount == Money::ZERO && payment.day == day_of(self.now)).count()
+    fn place_remote(&mut self, purchase: &Purchase, amount: Money, details: OrderDetails) -> Result<OrderId, Refusal> {
+        let home = purchase.home;
+        self.follow_busy(Refusal::ProvinceBusy, |order| order.status == OrderStatus::Paying && order.home == home)?;
+        let id = self.create_order(purchase, amount, details);
+        if let PurchaseKind::Confirmed(request) = purchase.kind {
+            self.details_mut(id).is_reservation = request.reserve;
+            self.await_remote_confirmation(id);
+        } else {
+            self.await_payment(id);
+            let takeover = self.after_ms(self.before.policy().payment_takeover_ms);
+            self.effects.push((takeover, Effect::ResolvePayment { order: id, home }));
+        }
+        Ok(id)
     }
 
-    fn check_limits(&self, id: AccountId, amount: Money) -> Result<(), Refusal> {
-        let wallet = &self.wallets[&id];
-        // A lowered maximum applies at once, regardless of the subscriber's own limit.
-        let limits = self.limits(wallet.kind, self.subscribers[&wallet.msisdn].tier);
-        if amount > wallet.per_payment_limit || amount > limits.per_payment {
-            return Err(Refusal::PerPaymentLimitExceeded);
-        }
-        let used = wallet.used_on(day_of(self.now)) + amount;
-        if used > wallet.daily_limit || used > limits.daily {
-            return Err(Refusal::DailyLimitExceeded);
-        }
-        Ok(())
-    }
-
-    /// Debits a purchase.
-    pub(super) fn debit(&mut self, debit: &Debit<'_>) {
-        let &Debit { order, amount, account, bill, .. } = debit;
-        let used = if bill.is_some() { Money::ZERO } else { amount };
-        let out = Movement::of(-amount, PostingReason::Purchase(order), debit.against).using(used);
-        let balance = self.move_money(account, &out);
-        let decision = Decision {
-            order: Some(order),
-            msisdn: Some(debit.msisdn),
-            account: Some(account),
-            serving: debit.serving,
+    fn create_order(&mut self, purchase: &Purchase, amount: Money, mut details: OrderDetails) -> OrderId {
+        let &Purchase { msisdn, home, epoch, location, quantity, account, channel, .. } = purchase;
+        let product = self.before.product(purchase.product).expect("the sale was checked");
+        let terms = newest_terms(product);
+        let id = self.new_id(self.upcoming(|body| match body {
+            JournalBody::OrderMoved { order, event: OrderEvent::Created } => Some(*order),
+            _ => None,
+        }));
+        let order = Order {
+            id,
+            payment: self.new_id(self.found.state.order(id).map(|order| order.payment)),
+            msisdn,
+            home,
+            location,
+            product: ProductRef { id: product.id, version: product.versions.len() as u32 },
+            sp: terms.sp,
+            scope: terms.scope,
+            quantity,
             amount,
-            epoch: debit.epoch,
-            day: day_of(self.now),
-            at: self.now,
-            index: self.index,
-            declined: None,
-            reversal: None,
-            refunds: Vec::new(),
-            bill,
+            account,
+            channel,
+            epoch,
+            status: OrderStatus::Created,
+            refunded: Money::ZERO,
+            refund_pending: Money::ZERO,
+            booked: false,
+            deliver_by: LogTime(0),
+            pending_effect: EffectId(0),
+            wait_deadline: LogTime(0),
+            timeline: Vec::new(),
         };
-        self.payments.insert(debit.payment, decision);
-        if let Some(bill) = bill {
-            self.know_customer(debit.msisdn, bill);
+        if self.sells_from_vault(product.id) {
+            details.cards = Some(self.reserve_cards(&order));
         }
-        let title = debit.title.to_owned();
-        let content = match amount {
-            Money::ZERO => SmsContent::FreeOrderPlaced { order, title },
-            _ => SmsContent::Debited { order, title, amount, balance },
-        };
-        self.send_sms(debit.msisdn, content);
+        self.rows.orders.insert(id, order);
+        self.rows.order_details.insert(id, details);
+        self.event(id, OrderEvent::Created);
+        id
+    }
+
+    /// Returns the debit that a local order asks for.
+    pub(super) fn debit_of(&mut self, id: OrderId) -> Debit {
+        let order = self.order_mut(id).clone();
+        let Order { payment, msisdn, account, amount, epoch, .. } = order;
+        let title = self.terms_of(&order).title.clone();
+        Debit { payment, order: id, serving: self.province, msisdn, account, amount, epoch, title }
+    }
+}
+
+fn check_stated_amount(purchase: &Purchase, terms: &Terms) -> Result<(), Refusal> {
+    let is_by_seller = matches!(purchase.channel, Channel::Pos | Channel::Isag | Channel::Api);
+    match purchase.amount {
+        None => require(!(terms.has_open_amount && is_by_seller), Refusal::AmountNeeded),
+        Some(stated) if terms.has_open_amount => require(stated <= terms.price, Refusal::AmountAbovePrice),
+        // The page of a sign has shown the price.
+        Some(stated) if matches!(purchase.kind, PurchaseKind::Sign(_)) => {
+            require(stated == terms.price, Refusal::PriceChanged)
+        }
+        Some(stated) => require(stated == terms.price, Refusal::AmountNotOpen),
     }
 }
 

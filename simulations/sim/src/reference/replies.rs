@@ -1,15 +1,21 @@
 //! Idempotency (source §5.3): a repeated request gets the same reply within the duplicate window, or for as long
-//! as its order is retained.
+//! as its order is retained. This holds for every command, whether the model implements it or not.
 //!
 //! The specification lets a reply outlive the window by up to [`GRAIN_MS`]. In that period the model follows the real
 //! state machine.
 
 use std::collections::{BTreeMap, VecDeque};
 
-use mpss_domain::{LogTime, OrderId, Outcome, Refusal, Reply, Request};
+use mpss_domain::command::{RefundOrder, RevealCards, ReverseOrder};
+use mpss_domain::{Command, CommandEnvelope, LogTime, OrderId, Origin, Outcome, Refusal, Reply, Request, State};
+
+use super::controls::is_transient;
 
 /// Time after the window within which a reply is pruned, in ms.
 const GRAIN_MS: u64 = 24 * 3_600_000;
+
+/// Number of repetitions with another password after which a reply is withheld.
+const GUESSES_MAX: u32 = 5;
 
 #[derive(Debug, Clone)]
 struct FirstReply {
@@ -17,23 +23,22 @@ struct FirstReply {
     at: LogTime,
     index: u64,
     outcome: Outcome,
-    /// Repetitions with another password. After five, the reply is withheld.
     guesses: u32,
 }
 
 impl FirstReply {
-    /// Returns `true` if `found` is what this stored reply would produce.
-    fn explains(&self, request: Request, found: &Reply) -> bool {
-        if self.content == request.content && self.guesses < 5 {
-            found.replayed && found.index == self.index
+    /// Returns the reply to a repetition in the entry `index`.
+    fn repeat(&self, request: Request, index: u64) -> Reply {
+        if self.content == request.content && self.guesses < GUESSES_MAX {
+            Reply { outcome: self.outcome.clone(), index: self.index, replayed: true }
         } else {
-            found.outcome == Outcome::Refused(Refusal::DuplicateRequest)
+            Reply { outcome: Outcome::Refused(Refusal::DuplicateRequest), index, replayed: false }
         }
     }
 }
 
 /// First replies, by request id.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Replies {
     by_key: BTreeMap<u128, FirstReply>,
     /// The keys in insertion order.
@@ -43,11 +48,12 @@ pub(super) struct Replies {
     ended_before: LogTime,
 }
 
-/// Result of looking up a request id.
+/// Result of looking up a command.
 pub(super) enum Lookup {
-    Unknown,
-    Same(Outcome, u64),
-    OtherContent,
+    /// The command must be executed.
+    New,
+    /// The command must get this reply, and change nothing.
+    Known(Reply),
 }
 
 impl Replies {
@@ -64,51 +70,69 @@ impl Replies {
         }
     }
 
-    pub(super) fn look_up(&mut self, request: Request, order: Option<OrderId>, found: &Reply) -> Lookup {
+    /// Looks up a command's request id. With `has_gaps`, the state may have stored replies that the model has not seen.
+    pub(super) fn look_up(
+        &mut self,
+        command: &CommandEnvelope,
+        found: &Reply,
+        state: &State,
+        has_gaps: bool,
+    ) -> Lookup {
+        // The model has no credentials, and does not know which rows are evicted.
+        let is_not_executed = match found.outcome {
+            Outcome::CredentialEnded => matches!(command.origin, Origin::Credential(_)),
+            Outcome::NotInMemory => state.cold_policy().is_some(),
+            _ => false,
+        };
+        if is_not_executed {
+            return Lookup::Known(found.clone());
+        }
+        let Some(request) = command.request else { return Lookup::New };
         // After the window, the real reply decides whether the request is still known.
-        let over = |first: &FirstReply| first.at < self.ended_before;
-        if self.by_key.get(&request.key).is_some_and(|first| over(first) && !first.explains(request, found)) {
+        let is_pruned =
+            |first: &FirstReply| first.at < self.ended_before && first.repeat(request, found.index) != *found;
+        if self.by_key.get(&request.key).is_some_and(is_pruned) {
             self.by_key.remove(&request.key);
         }
         if let Some(first) = self.by_key.get_mut(&request.key) {
             first.guesses += u32::from(request.differs_only_in_password(first.content));
         }
-        let first = self.by_key.get(&request.key).or_else(|| self.by_order.get(&(order?, request.key)));
-        match first {
-            None => Lookup::Unknown,
-            Some(first) if first.content == request.content && first.guesses < 5 => {
-                Lookup::Same(first.outcome.clone(), first.index)
-            }
-            Some(_) => Lookup::OtherContent,
+        let kept = || self.by_order.get(&(order_of(&command.command, state)?, request.key));
+        let is_repeated = found.replayed || found.outcome == Outcome::Refused(Refusal::DuplicateRequest);
+        match self.by_key.get(&request.key).or_else(kept) {
+            Some(first) => Lookup::Known(first.repeat(request, found.index)),
+            None if has_gaps && is_repeated => Lookup::Known(found.clone()),
+            None => Lookup::New,
         }
     }
 
-    /// Stores a reply. `order` is the existing order that the request refers to, if any.
-    pub(super) fn remember(
-        &mut self,
-        request: Request,
-        order: Option<OrderId>,
-        at: LogTime,
-        index: u64,
-        outcome: &Outcome,
-    ) {
-        let first = FirstReply { content: request.content, at, index, outcome: outcome.clone(), guesses: 0 };
-        if let Some(order) = order {
+    /// Stores the reply of an executed command. `state` is the one after it.
+    pub(super) fn remember(&mut self, command: &CommandEnvelope, reply: &Reply, state: &State) {
+        let Some(request) = command.request else { return };
+        // Beyond an SP's quota of requests, the reply to one that has changed nothing is not stored.
+        let has_quota = matches!(command.origin, Origin::Credential(_) | Origin::Named(_));
+        if matches!(reply.outcome, Outcome::Refused(refusal) if is_transient(refusal))
+            || has_quota && !state.knows_request(request)
+        {
+            return;
+        }
+        let outcome = reply.outcome.clone();
+        let first = FirstReply { content: request.content, at: state.now(), index: reply.index, outcome, guesses: 0 };
+        if let Some(order) = order_of(&command.command, state) {
             self.by_order.insert((order, request.key), first.clone());
         }
-        self.keys.push_back((at, request.key));
+        self.keys.push_back((first.at, request.key));
         self.by_key.insert(request.key, first);
-    }
-
-    pub(super) fn prune_order(&mut self, order: OrderId) {
-        let keys: Vec<_> = self.by_order.range((order, 0)..=(order, u128::MAX)).map(|(key, _)| *key).collect();
-        for key in keys {
-            self.by_order.remove(&key);
-        }
     }
 }
 
-/// Returns `true` if the reply shows that its request id was known.
-pub(super) fn still_known(found: &Reply) -> bool {
-    found.replayed || found.outcome == Outcome::Refused(Refusal::DuplicateRequest)
+/// Returns the retained order with which the reply to `command` is kept.
+fn order_of(command: &Command, state: &State) -> Option<OrderId> {
+    match *command {
+        Command::ReverseOrder(ReverseOrder { order, .. })
+        | Command::RefundOrder(RefundOrder { order, .. })
+        | Command::ReverseOrRefundOrder(RefundOrder { order, .. })
+        | Command::RevealCards(RevealCards { order, .. }) => state.order(order).map(|_| order),
+        _ => None,
+    }
 }

@@ -1,163 +1,128 @@
-//! Staff requests and maker-checker (source §9.1.1).
-//!
-//! The model assumes that callers have the permission, and does not check users, tokens or audit records.
+//! Callers and maker-checker (source §9.1.1). The model does not check users, tokens, permissions or audit records.
 
+use mpss_domain::accounting::notes::Note;
 use mpss_domain::command::DecideApproval;
-use mpss_domain::staff::{Actor, Name};
-use mpss_domain::{ApprovalId, Command, CommandEnvelope, LogTime, Origin, Outcome, Refusal, SmsContent};
+use mpss_domain::staff::{Actor, ApprovalStatus, Name};
+use mpss_domain::{ApprovalId, Command, CommandEnvelope, Origin, Outcome, Refusal, SmsContent};
 
-use super::Reference;
+use super::step::{Caller, Step, require};
 
-/// Time for which a request waits for approval, in ms.
-const APPROVAL_TTL_MS: u64 = 86_400_000;
-
-/// A request that needs approval.
-#[derive(Debug, Clone)]
-pub(super) struct ApprovalRequest {
-    maker: Name,
-    command: Command,
-    expires_at: LogTime,
-    is_decided: bool,
-    /// What the command was to replace when it was requested.
-    replaces: String,
-}
-
-/// Returns `true` for commands that change only users, tokens and the audit log. None of them issues an id.
-pub(super) const fn is_unmodelled(command: &Command) -> bool {
-    matches!(
-        command,
-        Command::ChangeUser(_) | Command::RecoverUser(_) | Command::CreateToken(_) | Command::RecordAuditEvents(_)
-    ) || matches!(command, Command::RecordCheckpoint(_) | Command::WitnessTree(_))
-}
-
-fn needs_approval(command: &Command) -> bool {
-    match command {
-        Command::SetSpSuspended(request) => !request.suspended,
-        Command::PermitGroupChange(request) => request.of_members,
-        Command::ReverseOrder(_)
-        | Command::RefundOrder(_)
-        | Command::RecordDeliveries(_)
-        | Command::RecordShipment(_) => true,
-        Command::AdmitSp(_) | Command::SetSpKey(_) | Command::SetPolicy(_) | Command::SetBillPolicy(_) => true,
-        Command::InstallNumberPlan(_) | Command::ImportPortFile(_) | Command::AcceptJournalLoss(_) => true,
-        _ => false,
-    }
-}
-
-fn name_of(actor: Actor) -> Name {
-    match actor {
-        Actor::User(name) | Actor::Token(name) => name,
-        Actor::Delegate(delegate) => delegate.name(),
-        Actor::Terminal(id) => id.to_string().parse().expect("an id is a valid name"),
-    }
-}
-
-impl Reference {
-    /// Runs a command on behalf of its origin. A staff command that needs approval is stored if it would succeed now.
-    pub(super) fn execute(
-        &mut self,
-        CommandEnvelope { origin, command, .. }: &CommandEnvelope,
-    ) -> Result<Outcome, Refusal> {
-        self.actor = match origin {
-            Origin::Staff { actor, .. } => Some(name_of(**actor)),
-            Origin::Named(name) => Some(**name),
-            Origin::Credential(credential) => credential.holder(),
-            Origin::Local | Origin::Province { .. } => None,
-        };
-        let (Origin::Staff { .. }, Some(maker)) = (origin, self.actor) else { return self.decide(command) };
-        if let Command::DecideApproval(decision) = command {
-            return self.decide_request(maker, decision);
+impl Step<'_> {
+    /// Runs a command on behalf of its origin.
+    pub(super) fn execute(&mut self, CommandEnvelope { origin, command, .. }: &CommandEnvelope) -> Outcome {
+        if command.since() > self.before.version() {
+            return Outcome::Refused(Refusal::UpgradeInProgress);
         }
-        if !needs_approval(command) && !self.reopens_draw(command) {
+        match origin {
+            Origin::Staff { actor, .. } => return self.execute_for(**actor, command).unwrap_or_else(Outcome::Refused),
+            Origin::Named(name) => self.caller.name = Some(**name),
+            Origin::Credential(credential) => self.caller.name = credential.holder(),
+            Origin::Province { note, .. } => {
+                if let Some(Note::CaptureBy(at)) = note.as_deref() {
+                    self.caller.capture_by = Some(*at);
+                }
+            }
+            Origin::Local => {}
+        }
+        self.decide(command).unwrap_or_else(Outcome::Refused)
+    }
+
+    /// Runs a staff command, or stores it if it needs approval and would succeed now.
+    fn execute_for(&mut self, actor: Actor, command: &Command) -> Result<Outcome, Refusal> {
+        let staff = self.before.principal_of(actor, self.now);
+        self.caller.name = staff.as_ref().map(|staff| staff.name);
+        let is_employee = staff.as_ref().is_some_and(|staff| staff.sp.is_none() && staff.channel.is_none());
+        self.caller.staff = staff;
+        // A merchant's user does not find the rows of other merchants.
+        self.follow_refusal(|found| found == Refusal::SpNotFound && !is_employee)?;
+        let pending = if let Outcome::ApprovalPending(id) = self.found.outcome { Some(id) } else { None };
+        if pending.is_none() && !(is_employee && self.needs_approval(command)) {
             return self.decide(command);
         }
-        self.clone().decide(command)?;
-        let id: ApprovalId = self.ids.next(self.now, self.province);
-        let expires_at = LogTime(self.now.0 + APPROVAL_TTL_MS);
-        let replaces = self.replaced_by(command);
-        let request = ApprovalRequest { maker, command: command.clone(), expires_at, is_decided: false, replaces };
-        self.approvals.insert(id, request);
-        Ok(Outcome::ApprovalPending(id))
+        let mut memory = self.memory.clone();
+        let mut trial = Step::new(self.before, self.found.clone(), &mut memory);
+        trial.caller = self.caller.clone();
+        let result = trial.decide(command);
+        if result.is_err() {
+            self.omissions.append(&mut trial.omissions);
+        }
+        result.map(|_| Outcome::ApprovalPending(self.new_id::<ApprovalId>(pending)))
     }
 
-    /// Identifies the values that `command` would replace.
-    fn replaced_by(&self, command: &Command) -> String {
+    /// Returns `true` if an employee's command always needs a checker.
+    fn needs_approval(&self, command: &Command) -> bool {
         match command {
-            Command::SetPolicy(_) => format!("{:?}", self.policy),
-            Command::SetBillPolicy(_) => format!("{:?}", self.bills.policy),
-            Command::InstallNumberPlan(_) => self.numbers.epoch.to_string(),
-            Command::SetDraw(request) => format!("{:?}", self.closing.get(&(request.product, request.draw.id))),
-            Command::SetSpSuspended(request) => format!("{:?}", self.sps.get(&request.sp).map(|sp| sp.suspended)),
-            _ => String::new(),
+            Command::SetSpSuspended(request) => !request.suspended,
+            Command::PermitGroupChange(request) => request.of_members,
+            // A later close allows bets on a known result.
+            Command::SetDraw(request) => {
+                let known = self.before.draw_record(request.product, request.draw.id);
+                known.is_some_and(|known| known.closes_at < request.draw.closes_at)
+            }
+            _ => matches!(
+                command,
+                Command::ReverseOrder(_)
+                    | Command::RefundOrder(_)
+                    | Command::RecordDeliveries(_)
+                    | Command::RecordShipment(_)
+                    | Command::AdmitSp(_)
+                    | Command::SetSpKey(_)
+                    | Command::SetPolicy(_)
+                    | Command::SetBillPolicy(_)
+                    | Command::InstallNumberPlan(_)
+                    | Command::ImportPortFile(_)
+                    | Command::AcceptJournalLoss(_)
+                    | Command::FundPool(_)
+            ),
         }
     }
 
-    /// Makes the requests that were to replace the same values as `approved` outdated for good.
-    fn outdate_competing(&mut self, approved: &ApprovalRequest) {
-        let competing = self.approvals.iter().filter(|(_, other)| {
-            std::mem::discriminant(&other.command) == std::mem::discriminant(&approved.command)
-                && other.replaces == approved.replaces
-                && self.replaced_by(&other.command) != other.replaces
-        });
-        for id in competing.map(|(id, _)| *id).collect::<Vec<_>>() {
-            "outdated".clone_into(&mut self.approvals.get_mut(&id).expect("just found").replaces);
+    /// Checks, in order: request, checker, earlier decision, expiry. An approval then runs the command.
+    pub(super) fn decide_approval(&mut self, own: &Command, decision: &DecideApproval) -> Result<Outcome, Refusal> {
+        let request = self.before.approval_request(decision.approval).ok_or(Refusal::ApprovalNotFound)?;
+        let checker = self.caller.staff.as_ref().map(|staff| staff.name).ok_or(Refusal::NotPermitted)?;
+        require(!decision.approved || checker != request.maker, Refusal::DecidedByMaker)?;
+        // Two users may be one person.
+        self.follow_refusal(|found| found == Refusal::DecidedByMaker)?;
+        match request.status {
+            ApprovalStatus::Pending if request.expires_at.is_none_or(|expiry| self.now < expiry) => {}
+            ApprovalStatus::Pending | ApprovalStatus::Expired => return Err(Refusal::ApprovalExpired),
+            _ => return Err(Refusal::ApprovalDecided),
         }
+        self.caller = Caller { name: Some(request.maker), ..Caller::default() };
+        if let Some(award) = self.before.awards().find(|award| award.approval == Some(request.id)) {
+            self.decide_award(award.id, decision.approved);
+            return Ok(Outcome::Done);
+        }
+        let Some(command) = request.command() else { return self.adopt(own) };
+        if decision.approved {
+            self.run_approved(request.id, &command)?;
+            self.notify_of_approval(&command, [request.maker, checker]);
+        }
+        Ok(Outcome::Done)
     }
 
-    /// Numbers users from 1001, in the order in which they are added.
-    pub(super) fn number_user(&mut self, command: &Command, outcome: &Outcome) {
-        let name = match (command, outcome) {
-            (Command::ChangeUser(change), Outcome::Done) => change.name,
-            (Command::RecoverUser(recovery), Outcome::Done) => recovery.name,
+    /// Runs a stored command, whose outcome is kept for its maker.
+    fn run_approved(&mut self, id: ApprovalId, command: &Command) -> Result<(), Refusal> {
+        let stored = self.found.state.approval_request(id).and_then(|request| request.result());
+        let stored = stored.map_or_else(|| self.found.outcome.clone(), |(outcome, _)| outcome);
+        let own = std::mem::replace(&mut self.found.outcome, stored);
+        let result = self.decide(command);
+        let stored = std::mem::replace(&mut self.found.outcome, own);
+        self.memory.follow(command, &[]);
+        result.map(|outcome| self.expect("the outcome of the approved command", &outcome, &stored))
+    }
+
+    /// Sends the staff numbers of the maker and the checker to a buyer whose money they have returned.
+    fn notify_of_approval(&mut self, command: &Command, names: [Name; 2]) {
+        let id = match command {
+            Command::ReverseOrder(reversal) => reversal.order,
+            Command::RefundOrder(refund) => refund.order,
             _ => return,
         };
-        let next = 1_001 + self.staff_numbers.len() as u32;
-        self.staff_numbers.entry(name).or_insert(next);
-    }
-
-    /// Returns the name under which records show the actor of the current command.
-    pub(super) fn actor_name(&self) -> String {
-        self.actor.map_or_else(|| "node".to_owned(), |name| name.to_string())
-    }
-
-    /// An approval runs the command. A refusal ends the request, unless it is transient.
-    fn decide_request(&mut self, checker: Name, decision: &DecideApproval) -> Result<Outcome, Refusal> {
-        let request = self.approvals.get(&decision.approval).ok_or(Refusal::ApprovalNotFound)?.clone();
-        if decision.approved && checker == request.maker {
-            return Err(Refusal::DecidedByMaker);
+        let order = self.order(id).filter(|order| order.amount.is_positive());
+        if let Some(buyer) = order.and_then(|order| self.before.current_number(order.msisdn, id)) {
+            self.send_sms(buyer, SmsContent::Approved(id, names.map(|name| self.before.staff_number(name))));
         }
-        if request.is_decided {
-            return Err(Refusal::ApprovalDecided);
-        }
-        if self.now >= request.expires_at {
-            return Err(Refusal::ApprovalExpired);
-        }
-        if decision.approved {
-            self.actor = Some(request.maker);
-            let result = if self.replaced_by(&request.command) == request.replaces {
-                self.decide(&request.command)
-            } else {
-                self.clone().decide(&request.command).and(Err(Refusal::ApprovalOutdated))
-            };
-            if let Err(refusal) = result {
-                let is_decided = !refusal.is_transient();
-                self.approvals.insert(decision.approval, ApprovalRequest { is_decided, ..request });
-                return Err(refusal);
-            }
-            self.outdate_competing(&request);
-            let returned = match &request.command {
-                Command::ReverseOrder(reversal) => Some(reversal.order),
-                Command::RefundOrder(refund) => Some(refund.order),
-                _ => None,
-            };
-            // The reversal of a free order returns no money.
-            if let Some(order) = returned.filter(|order| self.orders[order].amount.is_positive()) {
-                let number = |name: Name| self.staff_numbers.get(&name).copied().unwrap_or_default();
-                let text = SmsContent::Approved(order, [request.maker, checker].map(number));
-                self.send_sms_to_number(self.orders[&order].msisdn, text);
-            }
-        }
-        self.approvals.insert(decision.approval, ApprovalRequest { is_decided: true, ..request });
-        Ok(Outcome::Done)
     }
 }

@@ -1,62 +1,149 @@
-//! Timers: accounts unfreeze, orders without a response are reversed (source §5.2, §5.3), cards expire.
+//! Timers (source §5.2, §5.3). The model derives each deadline from the rows, and does not read the state's timers.
 
+use std::collections::BTreeSet;
+
+use mpss_domain::fulfilment::lottery::awards::PrizeStatus;
+use mpss_domain::fulfilment::pin_cards::card::{CardNumber, CardState};
 use mpss_domain::orders::{OrderEvent, ReversalReason};
-use mpss_domain::{AccountId, AccountStatus, LogTime, OrderId, OrderStatus, Outcome};
+use mpss_domain::{
+    AccountId, AccountStatus, AwardId, LogTime, OrderId, OrderStatus, Outcome, PaymentId, PaymentStatus, ProductId,
+    Refusal, State,
+};
 
-use super::Reference;
-
-/// Maximum number of timers per tick.
-const DUE_PER_TICK_MAX: usize = 1_024;
+use super::days::first_moment;
+use super::memory::Memory;
+use super::shipping::receipt_due;
+use super::step::{Extent, Step};
 
 /// Kinds of timer. Simultaneous timers fire in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum TimerKind {
-    DeliveryDeadline(OrderId),
-    PaymentTimeout(OrderId),
+enum Timer {
+    Delivery(OrderId),
+    Payment(OrderId),
     Unfreeze(AccountId),
-    CardExpiry(u64),
+    Hold(PaymentId),
+    Prize(AwardId),
+    Card(ProductId, CardNumber),
     Receipt(OrderId),
+    Confirmation(PaymentId),
+    Reservation(OrderId),
 }
 
-impl Reference {
-    /// Fires the due timers, oldest first.
-    pub(super) fn tick(&mut self) -> Outcome {
-        let mut due: Vec<_> = self.deadlines().filter(|(at, _)| *at <= self.now).collect();
-        due.sort_unstable();
-        for (at, what) in due.into_iter().take(DUE_PER_TICK_MAX) {
-            if !self.has_capacity() {
-                break;
-            }
-            match what {
-                TimerKind::DeliveryDeadline(order) => self.reverse(order, ReversalReason::DeliveryTimedOut),
-                TimerKind::PaymentTimeout(order) => self.reverse(order, ReversalReason::PaymentUnknown),
-                TimerKind::Unfreeze(account) => self.unfreeze(account),
-                TimerKind::CardExpiry(card) => self.expire_card(card, at),
-                TimerKind::Receipt(order) => self.event(order, OrderEvent::Received),
-            }
+/// Returns the deadlines up to `end`, in the order in which they fire.
+fn deadlines(state: &State, memory: &Memory, end: LogTime) -> BTreeSet<(LogTime, Timer)> {
+    let orders = state.orders().filter_map(|order| {
+        let timer = match order.status {
+            OrderStatus::Delivering => Timer::Delivery(order.id),
+            // A local confirmation has a deadline of its own.
+            OrderStatus::AwaitingConfirmation if order.home == state.province() => return None,
+            OrderStatus::Paying | OrderStatus::AwaitingConfirmation => Timer::Payment(order.id),
+            OrderStatus::Reserved => Timer::Reservation(order.id),
+            _ => return Some((receipt_due(state, order)?, Timer::Receipt(order.id))),
+        };
+        Some((order.wait_deadline, timer))
+    });
+    let accounts = state.accounts().filter_map(|account| match account.status {
+        AccountStatus::Frozen { until } => Some((until?, Timer::Unfreeze(account.id))),
+        _ => None,
+    });
+    let is_held = |id| state.payment(id).is_some_and(|payment| payment.status == PaymentStatus::Reserved);
+    let holds = memory.hold_deadlines.iter().filter(|(id, due)| **due <= end && is_held(**id));
+    let prizes = state.prizes().filter(|prize| prize.status == PrizeStatus::Waiting);
+    let cards = state.cards().filter(|card| card.state == CardState::InStock);
+    orders
+        .chain(accounts)
+        .chain(holds.map(|(id, due)| (*due, Timer::Hold(*id))))
+        .chain(prizes.map(|prize| (prize.next_at, Timer::Prize(prize.id))))
+        .chain(cards.map(|card| (first_moment(card.expires.next()), Timer::Card(card.product, card.number))))
+        .chain(state.confirmations().map(|row| (row.until, Timer::Confirmation(row.payment))))
+        .filter(|(due, _)| *due <= end)
+        .collect()
+}
+
+/// Describes the earliest deadline if the state has no timer by then.
+pub(super) fn check_earliest(state: &State, memory: &Memory) -> Option<String> {
+    let next = state.next_timer().unwrap_or(LogTime(u64::MAX));
+    let (due, timer) = deadlines(state, memory, next).into_iter().next().filter(|_| !may_park_timers(memory))?;
+    (due < next).then(|| format!("{timer:?} is due at {due}, but the first timer at {:?}", state.next_timer()))
+}
+
+/// A quarantine and the grace period after a restore keep due timers from firing.
+const fn may_park_timers(memory: &Memory) -> bool {
+    memory.has_gaps || memory.has_quarantine
+}
+
+impl Step<'_> {
+    /// Fires the due timers, oldest first. Timers outside the model may start refunds between them.
+    pub(super) fn tick(&mut self) -> Result<Outcome, Refusal> {
+        self.limit_to(Extent::Trade);
+        if self.has_captured_unknown_hold() {
+            return self.skip("holds from before a restore");
         }
-        self.advance_pruning();
-        Outcome::Done
+        let mut due = deadlines(self.before, self.memory, self.now);
+        // One tick fires a limited number of timers.
+        let is_cut_short = self.found.state.next_timer().is_some_and(|next| next <= self.now);
+        if !due.is_empty() && (is_cut_short || may_park_timers(self.memory)) {
+            let first_unfired = self.found.state.next_timer().filter(|_| !may_park_timers(self.memory));
+            let left = deadlines(self.found.state, self.memory, self.now);
+            due.retain(|timer| !left.contains(timer) || first_unfired.is_some_and(|first| timer.0 < first));
+        }
+        while let Some((at, timer)) = due.pop_first() {
+            self.follow_returns();
+            self.fire(at, timer);
+            let woken = self.rows.prizes.values().filter(|prize| prize.next_at == self.now);
+            due.extend(woken.map(|prize| (prize.next_at, Timer::Prize(prize.id))));
+        }
+        self.follow_returns();
+        while self.follow_prize() {
+            self.omit("the time of a prize's next attempt");
+            self.follow_returns();
+        }
+        self.check_pruned_rows();
+        Ok(Outcome::Done)
     }
 
-    /// Returns all deadlines, unordered.
-    pub(super) fn deadlines(&self) -> impl Iterator<Item = (LogTime, TimerKind)> {
-        let orders = self.waiting.iter().filter_map(|id| {
-            let order = &self.orders[id];
-            let what = match order.status() {
-                OrderStatus::Paying => TimerKind::PaymentTimeout(*id),
-                OrderStatus::Delivering => TimerKind::DeliveryDeadline(*id),
-                _ => return None,
-            };
-            Some((order.deadline()?, what))
-        });
-        let accounts = self.frozen.iter().filter_map(|id| match self.wallets[id].status {
-            AccountStatus::Frozen { until } => Some((until?, TimerKind::Unfreeze(*id))),
-            _ => None,
-        });
-        let cards = self.vault.ends().map(|(at, card)| (at, TimerKind::CardExpiry(card)));
-        let product =
-            self.in_transit.iter().filter_map(|id| Some((self.orders[id].receipt_due()?, TimerKind::Receipt(*id))));
-        orders.chain(accounts).chain(cards).chain(product)
+    fn follow_returns(&mut self) {
+        while self.follow_return() {
+            self.omit("the decision of a dispute, a held refund or a cancelled draw");
+        }
+    }
+
+    fn has_captured_unknown_hold(&self) -> bool {
+        let mut unknown = self
+            .before
+            .payments()
+            .filter(|row| row.status == PaymentStatus::Reserved && !self.memory.hold_deadlines.contains_key(&row.id));
+        self.memory.has_gaps && unknown.any(|row| self.found.state.payment(row.id) != Some(row))
+    }
+
+    /// Fires a timer, unless an earlier one of this tick has made it obsolete.
+    fn fire(&mut self, at: LogTime, timer: Timer) {
+        let reason = match timer {
+            Timer::Delivery(_) => ReversalReason::DeliveryTimedOut,
+            Timer::Reservation(_) => ReversalReason::ReservationExpired,
+            _ => ReversalReason::PaymentUnknown,
+        };
+        match timer {
+            Timer::Delivery(id) | Timer::Payment(id) | Timer::Reservation(id) => {
+                if self.order_mut(id).wait_deadline == at {
+                    self.reverse(id, reason);
+                }
+            }
+            Timer::Unfreeze(id) => self.unfreeze(id),
+            Timer::Hold(id) => {
+                let amount = self.payment_mut(id).amount;
+                self.capture(id, amount);
+            }
+            Timer::Prize(id) if self.prize_mut(id).next_at == at => self.retry_prize(id),
+            Timer::Card(product, number) => self.card_mut((product, number)).state = CardState::Expired,
+            Timer::Receipt(id) if self.order_mut(id).status != OrderStatus::Refunded => {
+                self.event(id, OrderEvent::Received);
+            }
+            Timer::Confirmation(id) if self.payment(id).is_none() => {
+                let open = self.before.confirmation(id);
+                open.into_iter().for_each(|row| self.decline_confirmation(row, Refusal::ConfirmationExpired));
+            }
+            Timer::Prize(_) | Timer::Receipt(_) | Timer::Confirmation(_) => {}
+        }
     }
 }

@@ -1,72 +1,29 @@
-//! Wallets. The balance and the daily usage are sums over a list of movements, each of which is one balanced set of
-//! postings.
+//! Movements of subscribers' money. Each is one balanced set of postings with a line on the statement.
 
-use mpss_domain::Account;
-use mpss_domain::base::ids::IssuedId;
+use mpss_domain::rails::bank_top_up::BankTopUpStatus;
+use mpss_domain::rails::recharge::RechargeStatus;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
-use mpss_domain::{
-    AccountId, AccountKind, AccountStatus, BusinessDay, LedgerAccount, LogTime, Money, Msisdn, RecordPosition,
-};
+use mpss_domain::{Account, AccountId, BusinessDay, LedgerAccount, Money, Msisdn, Refusal};
 
-use super::Reference;
-use super::days::day_of;
+use super::step::{Step, require};
 
-/// Number of movements after which they are summed by day.
-const MOVED_MAX: usize = 256;
-
-/// An account.
-#[derive(Debug, Clone)]
-pub(super) struct Wallet {
-    pub(super) msisdn: Msisdn,
-    pub(super) kind: AccountKind,
-    pub(super) status: AccountStatus,
-    pub(super) per_payment_limit: Money,
-    pub(super) daily_limit: Money,
-    /// Cash paid in minus cash paid out; `None` while only cash has been received.
-    pub(super) cash: Option<Money>,
-    /// Cash that was spent and not returned.
-    cash_spent: Money,
-    /// Other money that was spent and not returned.
-    other_spent: Money,
-    other_spent_at: LogTime,
-    opened_at: LogTime,
-    last_record: Option<RecordPosition>,
-    moved: Vec<WalletChange>,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct WalletChange {
-    day: BusinessDay,
-    change: Money,
-    /// Usage of the daily limit; negative if usage of that day is restored.
-    use_of_limit: Money,
-}
-
-/// Turnover of one ledger account, in fen.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Turnover {
-    pub(super) debit: i128,
-    pub(super) credit: i128,
-}
-
-/// A credit to or debit from a wallet.
-#[derive(Debug, Clone)]
+/// A change of a wallet.
 pub(super) struct Movement {
-    change: Money,
-    use_of_limit: Money,
-    reason: PostingReason,
-    against: LedgerAccount,
-    counterparty: Option<Msisdn>,
+    pub(super) available: Money,
+    pub(super) held: Money,
+    pub(super) reason: PostingReason,
+    pub(super) against: LedgerAccount,
+    pub(super) counterparty: Option<Msisdn>,
 }
 
 impl Movement {
-    /// Creates a movement that does not count towards the daily limit.
-    pub(super) fn of(change: Money, reason: PostingReason, against: LedgerAccount) -> Self {
-        Self { change, use_of_limit: Money::ZERO, reason, against, counterparty: None }
+    /// Creates a change of the available balance.
+    pub(super) const fn of(available: Money, reason: PostingReason, against: LedgerAccount) -> Self {
+        Self { available, held: Money::ZERO, reason, against, counterparty: None }
     }
 
-    pub(super) fn using(self, use_of_limit: Money) -> Self {
-        Self { use_of_limit, ..self }
+    pub(super) fn holding(self, held: Money) -> Self {
+        Self { held, ..self }
     }
 
     pub(super) fn with(self, counterparty: Msisdn) -> Self {
@@ -74,215 +31,99 @@ impl Movement {
     }
 }
 
-impl Wallet {
-    pub(super) fn opened(msisdn: Msisdn, kind: AccountKind, limits: (Money, Money), at: LogTime) -> Self {
-        Self {
-            msisdn,
-            kind,
-            status: AccountStatus::Active,
-            per_payment_limit: limits.0,
-            daily_limit: limits.1,
-            cash: None,
-            cash_spent: Money::ZERO,
-            other_spent: Money::ZERO,
-            other_spent_at: LogTime(0),
-            opened_at: at,
-            last_record: None,
-            moved: Vec::new(),
-        }
-    }
-
-    /// Carries over the usage of the subscriber's previous account on `day`.
-    pub(super) fn having_used(mut self, use_of_limit: Money, day: BusinessDay) -> Self {
-        self.note(WalletChange { day, change: Money::ZERO, use_of_limit });
-        self
-    }
-
-    pub(super) fn balance(&self) -> Money {
-        self.moved.iter().map(|moved| moved.change).sum()
-    }
-
-    pub(super) fn used_on(&self, day: BusinessDay) -> Money {
-        self.moved.iter().filter(|moved| moved.day == day).map(|moved| moved.use_of_limit).sum()
-    }
-
-    /// Cash is spent last and returned last, unless its order is an hour younger than all spending of other money.
-    fn spend_other_money_first(&mut self, movement: &Movement, now: LogTime) {
-        let change = movement.change;
-        let balance = self.balance();
-        let cash = self.cash.unwrap_or(balance);
-        let is_all_cash = matches!(movement.reason, PostingReason::Reversal(order) | PostingReason::Refund(order, _)
-            if order.issued_at().ms_since(self.other_spent_at) > 3_600_000);
-        let cash_after = if change.is_negative() {
-            let other = (balance - cash).min(-change);
-            if other.is_positive() {
-                self.other_spent += other;
-                self.other_spent_at = now;
-            }
-            cash.min(balance + change)
-        } else {
-            let other = if is_all_cash { Money::ZERO } else { change.min(self.other_spent) };
-            self.other_spent -= other;
-            cash + (change - other).min(self.cash_spent)
-        };
-        self.cash_spent += cash - cash_after;
-        self.cash = self.cash.map(|_| cash_after);
-    }
-
-    /// Returns the expected row. Nothing is ever held, because a hold is captured in the same step.
-    pub(super) fn row(&self, id: AccountId, today: BusinessDay, open_orders: u32) -> Account {
-        Account {
-            id,
-            msisdn: self.msisdn,
-            kind: self.kind,
-            status: self.status,
-            available: self.balance(),
-            held: Money::ZERO,
-            per_payment_limit: self.per_payment_limit,
-            daily_limit: self.daily_limit,
-            used: self.used_on(today),
-            used_day: today,
-            open_orders,
-            opened_at: self.opened_at,
-            accepted_agreement: Some(1),
-            last_record: self.last_record,
-        }
-    }
-
-    fn note(&mut self, moved: WalletChange) {
-        if self.moved.len() == MOVED_MAX {
-            let mut days: Vec<WalletChange> = Vec::new();
-            for line in &self.moved {
-                match days.last_mut().filter(|sum| sum.day == line.day) {
-                    Some(sum) => {
-                        sum.change += line.change;
-                        sum.use_of_limit += line.use_of_limit;
-                    }
-                    None => days.push(*line),
-                }
-            }
-            // For past days, only the balance matters.
-            let over = days.iter().filter(|line| line.day != moved.day).map(|line| line.change).sum();
-            self.moved = vec![WalletChange { day: BusinessDay(0), change: over, use_of_limit: Money::ZERO }];
-            self.moved.extend(days.into_iter().filter(|line| line.day == moved.day));
-        }
-        self.moved.push(moved);
-    }
+/// Checks that an amount is within the range of one request.
+pub(super) fn check_amount(amount: Money) -> Result<(), Refusal> {
+    require(amount > Money::ZERO && amount <= Money::REQUEST_MAX, Refusal::AmountOutOfRange)
 }
 
-impl Reference {
-    /// Applies a movement to an account and returns the new balance.
-    pub(super) fn move_money(&mut self, id: AccountId, movement: &Movement) -> Money {
-        let mut postings = vec![(LedgerAccount::Wallet(id), -movement.change), (movement.against, movement.change)];
-        // A free order has a statement line, but no postings.
+impl Step<'_> {
+    /// Applies a movement to a wallet and returns the new available balance.
+    pub(super) fn move_money(&mut self, id: AccountId, movement: Movement) -> Money {
+        let Movement { available, held, reason, against, counterparty } = movement;
+        let account = self.account_mut(id);
+        account.available += available;
+        account.held += held;
+        let balance = account.available;
+        // Held money still belongs to the subscriber, so a hold posts nothing. Neither does a free order.
+        let mut postings = vec![(LedgerAccount::Wallet(id), -(available + held)), (against, available + held)];
         postings.retain(|(_, amount)| *amount != Money::ZERO);
-        self.add_to_books(&postings);
-        self.follow_cash(id, movement);
-        let (sp, province) = match movement.against {
-            LedgerAccount::SpPayable(sp) => (Some(sp), None),
-            LedgerAccount::DueTo(province) | LedgerAccount::DueFrom(province) => (None, Some(province)),
-            _ => (None, None),
-        };
-        let balance = self.change_wallet(id, movement.change, movement.use_of_limit);
-        let statement = StatementLine {
-            account: id,
-            amount: movement.change,
-            balance,
-            counterparty: movement.counterparty,
-            sp,
-            province,
-        };
-        let reason = movement.reason.clone();
-        self.record_of_account(id, JournalBody::Posted { reason, postings, statement: Some(statement) });
+        let line = StatementLine { balance, counterparty, ..statement_line(id, available, against) };
+        self.record(JournalBody::Posted { reason, postings, statement: Some(line) });
         balance
     }
 
-    /// Moves money between two wallets, with one set of postings and a line on both statements.
+    /// Moves money between two wallets, with one set of postings and a line on both statements. Returns both balances.
     pub(super) fn move_between(
         &mut self,
-        (payer, payer_account): (Msisdn, AccountId),
-        (payee, payee_account): (Msisdn, AccountId),
+        payer: &Account,
+        payee: &Account,
         amount: Money,
-        use_of_limit: Money,
-        reason: &PostingReason,
+        reason: PostingReason,
     ) -> (Money, Money) {
-        let out = Movement::of(-amount, reason.clone(), LedgerAccount::Wallet(payee_account));
-        let payer_balance = self.move_money(payer_account, &out.using(use_of_limit).with(payee));
-        self.receive_non_cash(payee_account);
-        let balance = self.change_wallet(payee_account, amount, Money::ZERO);
-        let line = StatementLine {
-            account: payee_account,
-            amount,
-            balance,
-            counterparty: Some(payer),
-            sp: None,
-            province: None,
-        };
-        let reason = reason.clone();
-        let body = JournalBody::Posted { reason, postings: Vec::new(), statement: Some(line) };
-        self.record_of_account(payee_account, body);
-        (payer_balance, balance)
+        let against = LedgerAccount::Wallet(payee.id);
+        let left = self.move_money(payer.id, Movement::of(-amount, reason.clone(), against).with(payee.msisdn));
+        let account = self.account_mut(payee.id);
+        account.available += amount;
+        let balance = account.available;
+        let counterparty = Some(payer.msisdn);
+        let line = StatementLine { balance, counterparty, ..statement_line(payee.id, amount, against) };
+        self.record(JournalBody::Posted { reason, postings: Vec::new(), statement: Some(line) });
+        (left, balance)
     }
 
-    /// Tracks the cash part of a balance: money paid in at an agent, including such money that was spent and returned.
-    fn follow_cash(&mut self, id: AccountId, movement: &Movement) {
-        let new =
-            matches!(movement.reason, PostingReason::TopUp(_) | PostingReason::Award(_) | PostingReason::Transfer(_));
-        let wallet = self.wallets.get_mut(&id).expect("money moves in accounts that exist");
-        if movement.against == LedgerAccount::AgentCash {
-            wallet.cash = wallet.cash.map(|cash| cash + movement.change);
-        } else if new && movement.change.is_positive() {
-            self.receive_non_cash(id);
-        } else {
-            wallet.spend_other_money_first(movement, self.now);
+    /// Posts a `change` of an account whose money is at a provider, which `at_rail` stands for. Only the provider knows
+    /// the balance.
+    pub(super) fn move_external(
+        &mut self,
+        id: AccountId,
+        change: Money,
+        reason: PostingReason,
+        at_rail: LedgerAccount,
+        against: LedgerAccount,
+    ) {
+        let postings = vec![(at_rail, -change), (against, change)];
+        self.record(JournalBody::Posted { reason, postings, statement: Some(statement_line(id, change, against)) });
+    }
+
+    /// Returns `amount` to the daily limit that it used on `day`, unless that day is over.
+    pub(super) fn restore_limit(&mut self, id: AccountId, day: BusinessDay, amount: Money) {
+        if day == self.today {
+            self.account_mut(id).used -= amount;
         }
     }
 
-    fn receive_non_cash(&mut self, id: AccountId) {
-        let wallet = self.wallets.get_mut(&id).expect("money moves in accounts that exist");
-        if wallet.cash.is_none() {
-            wallet.cash = Some(wallet.balance());
-        }
+    /// Counts the end of an order or transfer that uses the account.
+    pub(super) fn end_open_order(&mut self, id: AccountId) {
+        let account = self.account_mut(id);
+        account.open_orders = account.open_orders.saturating_sub(1);
     }
 
-    /// Posts between two ledger accounts that are not wallets.
-    pub(super) fn post(&mut self, reason: PostingReason, debit: LedgerAccount, credit: LedgerAccount, amount: Money) {
-        if amount == Money::ZERO {
-            return;
-        }
-        let postings = vec![(debit, amount), (credit, -amount)];
-        self.add_to_books(&postings);
-        self.record(None, JournalBody::Posted { reason, postings, statement: None });
+    /// The balance limit applies only to new money, and counts money that is on its way.
+    pub(super) fn fits_balance_limit(&self, account: &Account, more: Money) -> bool {
+        let state = self.before;
+        let recharges = state.recharges_open(account.id).filter(|row| row.status == RechargeStatus::Using);
+        let top_ups = state.bank_top_ups().filter(|row| {
+            row.account == account.id && matches!(row.status, BankTopUpStatus::Pending | BankTopUpStatus::Capturing)
+        });
+        let on_its_way: Money = recharges.map(|row| row.amount).chain(top_ups.map(|row| row.amount)).sum();
+        let total = account.available + account.held + on_its_way + state.in_flight_to_upp(account.id) + more;
+        state.former_owner_of(account.id).is_none() && total <= self.maximums(account).balance
     }
 
-    /// Appends a record that links to the account's previous one.
-    pub(super) fn record_of_account(&mut self, id: AccountId, body: JournalBody) {
-        let position = self.record(self.wallets[&id].last_record, body);
-        self.wallets.get_mut(&id).expect("just read").last_record = Some(position);
-    }
-
-    fn change_wallet(&mut self, id: AccountId, change: Money, use_of_limit: Money) -> Money {
-        let day = day_of(self.now);
-        let wallet = self.wallets.get_mut(&id).expect("money moves in accounts that exist");
-        wallet.note(WalletChange { day, change, use_of_limit });
-        wallet.balance()
-    }
-
-    pub(super) fn add_to_books(&mut self, postings: &[(LedgerAccount, Money)]) {
-        for (account, amount) in postings {
-            match account {
-                // All wallets share one line of the trial balance.
-                LedgerAccount::Wallet(_) => self.all_wallets.add(*amount),
-                other => self.books.entry(*other).or_default().add(*amount),
-            }
-        }
+    /// Follows a refusal for lack of funds if the bank may have charged back a top-up of the wallet.
+    pub(super) fn follow_charged_back_funds(&mut self, wallet: AccountId) -> Result<(), Refusal> {
+        let state = self.before;
+        self.follow_refusal(|found| {
+            found == Refusal::InsufficientFunds && state.bank_top_ups().any(|row| row.account == wallet)
+        })
     }
 }
 
-impl Turnover {
-    fn add(&mut self, amount: Money) {
-        let fen = i128::from(amount.as_fen());
-        self.debit += fen.max(0);
-        self.credit += (-fen).max(0);
-    }
+const fn statement_line(account: AccountId, amount: Money, against: LedgerAccount) -> StatementLine {
+    let (sp, province) = match against {
+        LedgerAccount::SpPayable(sp) => (Some(sp), None),
+        LedgerAccount::DueTo(province) | LedgerAccount::DueFrom(province) => (None, Some(province)),
+        _ => (None, None),
+    };
+    StatementLine { account, amount, balance: Money::ZERO, counterparty: None, sp, province }
 }

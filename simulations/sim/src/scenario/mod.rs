@@ -191,7 +191,7 @@ pub struct Workload {
 pub enum Attacks {
     /// No attacks.
     None,
-    /// One attack each by a guesser, a replayer, an agent and an insider. The reference model implements their commands.
+    /// One attack each by a guesser, a replayer, an agent and an insider.
     Basic,
     /// The basic attacks, and all others on money and on the limits of guessing.
     All,
@@ -435,22 +435,6 @@ impl Scenario {
     /// Returns `true` if a section replaces the random workload with whole business days.
     pub(crate) const fn has_own_days(&self) -> bool {
         self.month.is_some() || self.customer_service.is_some() || self.corporate.is_some() || self.compliance.is_some()
-    }
-
-    /// Returns `true` if the reference model must compare every log entry. That is so unless the scenario uses external
-    /// rails, awards, payment codes, more than the basic attacks, customer service, corporate pay, compliance or the
-    /// finance workload, which the model does not implement.
-    #[must_use]
-    pub fn is_fully_modelled(&self) -> bool {
-        let FlowWeights { bill, card, award, recharge, upp, codes, bank_top_up, .. } = self.workload.weights;
-        [bill, card, award, recharge, upp, codes, bank_top_up] == [0; 7]
-            && self.workload.attacks.is_at_most_basic()
-            && self.topology.upp_accounts.is_empty()
-            && self.topology.ocs.is_empty()
-            && self.midnights_ms().is_empty()
-            && !self.has_own_days()
-            && !self.name.starts_with(swarm::NAME)
-            && (self.steps.is_empty() || self.script().is_ok_and(|script| script.uses_only_wallets()))
     }
 
     /// Returns the total number of machines, including the national platform's.

@@ -17,38 +17,6 @@ fn built_in_scenarios_round_trip_through_toml() {
 }
 
 #[test]
-fn only_the_listed_built_in_scenarios_are_partly_modelled() {
-    let partial = NAMED.iter().filter(|(_, text)| !Scenario::parse(text).expect("a scenario").is_fully_modelled());
-    assert_eq!(
-        partial.map(|(name, _)| *name).collect::<Vec<_>>(),
-        [
-            "races",
-            "card-and-bill",
-            "closing",
-            "upp-wallet",
-            "by-phone",
-            "sp-requests",
-            "one-plan",
-            "rails",
-            "ocs",
-            "all-parties",
-            "accounting",
-            "month",
-            "slow-bank",
-            "bugs-and-sites",
-            "restore",
-            "attackers",
-            "takeover",
-            "customer-service",
-            "corporate",
-            "compliance",
-            "compliance-month"
-        ]
-    );
-    assert!(Scenario::default().is_fully_modelled());
-}
-
-#[test]
 fn explicit_fault_list_reproduces_the_schedule() {
     let scenario = Scenario::default();
     let drawn = injections(&scenario, &SeededRandom::new(5));

@@ -4,9 +4,11 @@
 #![allow(clippy::expect_used, reason = "a test")]
 
 mod draw;
+mod gaps;
 mod payments;
 mod products;
 mod province;
+mod rails;
 mod roaming;
 mod rules;
 mod walk;
@@ -17,7 +19,12 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 use proptest::test_runner::TestRunner;
 
+use self::draw::Draw;
+use self::province::OMITTED;
 use self::walk::Walk;
+
+/// Number of walks on all rails.
+const RAIL_WALKS: u64 = 50;
 
 /// Outcomes that the walks must reach for the test to be meaningful.
 const REQUIRED_COVERAGE: &[&str] = &[
@@ -170,4 +177,77 @@ fn state_machine_matches_reference_model() {
     let missed: Vec<_> = REQUIRED_COVERAGE.iter().filter(|what| !seen.contains_key(**what)).collect();
     assert!(missed.is_empty(), "{commands} commands never came across {missed:?}: {seen:?}");
     assert!(commands > 250_000, "only {commands} commands");
+    assert_eq!(omissions(&seen), [""; 0], "these walks use no feature outside the model");
+}
+
+fn omissions(seen: &BTreeMap<String, u64>) -> Vec<&str> {
+    seen.keys().filter_map(|what| what.strip_prefix(OMITTED)).collect()
+}
+
+/// Runs the walks on all rails until the first difference, and returns the events seen.
+fn run_walks_on_rails() -> Result<BTreeMap<String, u64>, String> {
+    let mut seen = BTreeMap::<String, u64>::new();
+    for seed in 0..RAIL_WALKS {
+        let mut walk = Walk::on_rails();
+        let mut steps = Draw::new(seed);
+        for step in 0..500 {
+            walk.step_on_rails(steps.bits());
+            if let Some(difference) = walk.difference() {
+                return Err(format!("walk {seed}, step {step}: {difference}"));
+            }
+        }
+        for (what, times) in walk.seen() {
+            *seen.entry(what).or_default() += times;
+        }
+    }
+    Ok(seen)
+}
+
+#[test]
+fn state_machine_on_all_rails_matches_reference_model() {
+    let seen = run_walks_on_rails().unwrap_or_else(|difference| panic!("{difference}"));
+    let mut required = vec!["charged", "already_awarded", "order_awarded", "payment_code_used", "upp_refund_mismatch"];
+    required.extend(["Ocs refund abandoned", "BankRealTime void approved", "BankRealTime void declined"]);
+    let mut required: Vec<_> = required.into_iter().map(str::to_owned).collect();
+    for rail in ["Communication", "Ocs", "BankRealTime", "BankPreFreeze", "Upp"] {
+        let steps: &[_] = if rail == "BankRealTime" { &["debit"] } else { &["hold", "capture", "release"] };
+        required
+            .extend(steps.iter().chain(&["undo", "refund", "credit"]).map(|step| format!("{rail} {step} approved")));
+    }
+    required.retain(|what| !seen.contains_key(what));
+    assert!(required.is_empty(), "the walks never came across {required:?}: {seen:?}");
+    let allowed = [
+        "ApplyPolicy",
+        "SetAwardPolicy",
+        "balances that a command also changes for other features",
+        "calls for top-ups, sweeps, withdrawals, adjustments and corporate pay",
+        "returns of a payment that is in reconciliation",
+        "transfers that wait for a code or for the UPP",
+        "whether a slow provider can respond in time",
+        "withdrawals",
+    ];
+    let mut omitted = omissions(&seen);
+    omitted.retain(|what| !allowed.contains(what));
+    assert_eq!(omitted, [""; 0], "{seen:?}");
+}
+
+#[test]
+fn mutant_on_a_rail_differs_from_reference_model() {
+    use mpss_mutants::Mutant;
+    let mutants = [
+        Mutant::TimeoutTreatedAsDecline,
+        Mutant::UnknownNotReversed,
+        Mutant::OcsCreditRepeated,
+        Mutant::BetAwardedTwice,
+        Mutant::AwardedBetReversed,
+        Mutant::UppOrderPaidTwice,
+        Mutant::LateUppPaymentRevives,
+        Mutant::UppNotNotified,
+        Mutant::CodePaysTwice,
+        Mutant::LateDebitRevives,
+    ];
+    for mutant in mutants.into_iter().filter(|_| mpss_mutants::IS_AVAILABLE) {
+        mutant.plant();
+        assert!(run_walks_on_rails().is_err(), "the model agrees with {mutant:?}");
+    }
 }

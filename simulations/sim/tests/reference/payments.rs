@@ -225,7 +225,7 @@ impl Walk {
     }
 }
 
-const KINDS: [AccountKind; 3] = [AccountKind::Communication, AccountKind::StoredValue, AccountKind::Bank];
+pub(crate) const KINDS: [AccountKind; 3] = [AccountKind::Communication, AccountKind::StoredValue, AccountKind::Bank];
 
 pub(crate) fn province_of(code: u8) -> ProvinceId {
     ProvinceId::new(code).expect("a province")

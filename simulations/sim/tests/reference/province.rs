@@ -15,7 +15,10 @@ use mpss_sim::reference::Reference;
 use super::draw::Draw;
 
 /// 2026-11-23 10:00 in China.
-const START: LogTime = LogTime(1_795_399_200_000);
+pub(crate) const START: LogTime = LogTime(1_795_399_200_000);
+
+/// Prefix of the events that count the model's omissions.
+pub(crate) const OMITTED: &str = "not compared: ";
 
 pub(crate) struct Province {
     pub(crate) id: ProvinceId,
@@ -69,11 +72,10 @@ impl Province {
     pub(crate) fn entry(&mut self, commands: Vec<CommandEnvelope>) -> Vec<Reply> {
         let (index, batch) = (self.state.index() + 1, Batch { at: self.at, commands });
         let applied = self.state.apply(index, &batch);
-        let mut differences = self.reference.apply(index, &batch, &applied.replies, &applied.journal);
-        if differences.is_empty() {
-            differences = self.reference.compare(&self.state);
-        }
-        if let Some(first) = differences.into_iter().next() {
+        let comparison = self.reference.compare(&batch, &applied.replies, &applied.journal, &self.state);
+        comparison.omissions.iter().for_each(|what| self.note(&format!("{OMITTED}{what}")));
+        let mut differences = comparison.differences.into_iter().chain(comparison.unexplained);
+        if let Some(first) = differences.next().or_else(|| self.reference.check_state().pop()) {
             self.difference.get_or_insert(format!("province {}: {first}", self.id));
         }
         self.commands += batch.commands.len() as u64;
@@ -276,7 +278,13 @@ impl Province {
         {
             self.note("paid after the close");
         }
+        if let JournalBody::CallMoved { call, step, phase } = record.body
+            && let Some(rail) = self.state.call(call).map(|call| call.rail)
+        {
+            self.note(&format!("{rail:?} {} {}", step.name(), phase.name()));
+        }
         let what = match &record.body {
+            JournalBody::OrderMoved { event: OrderEvent::Charged(_), .. } => "charged",
             JournalBody::AccountChanged { change: AccountChange::Unfrozen, .. } if only_time => "unfrozen by timer",
             JournalBody::OrderMoved { event: OrderEvent::Shipped, .. } => "shipped",
             JournalBody::OrderMoved { event: OrderEvent::Received, .. } if only_time => "received by timer",

@@ -1,10 +1,12 @@
 //! Messages between provinces: a network that loses, duplicates and reorders them, and invalid messages.
 
 use mpss_domain::base::ids::IssuedId;
+use mpss_domain::fulfilment::lottery::awards::Award;
+use mpss_domain::orders::confirmation::ConfirmationRequest;
 use mpss_domain::orders::pay_request::PayRequest;
 use mpss_domain::{
-    AccountSelector, Command, Effect, EffectId, Money, OrderId, Outcome, PaymentId, ProvinceId, RefundId, Refusal,
-    ReversalId, Scope, TransferId, command,
+    AccountSelector, Command, Effect, EffectId, Money, OrderId, OrderStatus, Outcome, PaymentId, ProvinceId, RefundId,
+    Refusal, ReversalId, Scope, TransferId, command,
 };
 
 use super::draw::Draw;
@@ -68,7 +70,12 @@ impl Walk {
         // Occasionally for an order without a bill, because the home province trusts the sender.
         let bill = self.provinces[at].state.bill_of(order);
         let is_bill = if bill.is_some() { !draw.one_in(10) } else { draw.one_in(20) };
-        let command = if is_bill {
+        let is_confirmed = row.status == OrderStatus::AwaitingConfirmation;
+        let command = if is_confirmed {
+            let confirmation = ConfirmationRequest { code: 7, reserve: self.provinces[at].state.is_reservation(order) };
+            let kind = command::PaymentKind::Confirmed { merchant: "SP".into(), confirmation };
+            Command::Pay(Box::new(PayRequest { kind, ..request }))
+        } else if is_bill {
             let customer = bill.map_or_else(|| customer(draw), |bill| bill.customer);
             let without_password = draw.one_in(3);
             Command::Pay(Box::new(PayRequest {
@@ -103,7 +110,7 @@ impl Walk {
             }
             let state = &self.provinces[at].state;
             let (home, command) = match effect {
-                Effect::ResolvePayment { order, .. } => {
+                Effect::ResolvePayment { order, .. } | Effect::RequestConfirmation { order, .. } => {
                     self.send_to_home(at, order, draw);
                     continue;
                 }
@@ -115,6 +122,18 @@ impl Walk {
                 Effect::RefundPayment { order, refund, amount, home } => {
                     let payment = state.order(order).expect("an order that waits is kept").payment;
                     (home, Command::RefundPayment(command::RefundPayment { payment, refund, amount }))
+                }
+                Effect::CapturePayment { order, home, .. } => {
+                    let row = state.order(order).expect("an order that waits is kept");
+                    let capture = command::CapturePayment { payment: row.payment, amount: Some(row.amount) };
+                    (home, Command::CapturePayment(capture))
+                }
+                Effect::CreditAward { award, home } => {
+                    let row = state.award(award).expect("an award that waits is kept");
+                    let &Award { order, msisdn, requested_kind, epoch, .. } = row;
+                    let credit =
+                        command::CreditAward { award, order, msisdn, amount: row.net(), requested_kind, epoch };
+                    (home, Command::CreditAward(credit))
                 }
                 Effect::CreditTransfer { transfer, payee_home } => {
                     let row = state.transfer(transfer).expect("a transfer that waits is kept");
@@ -158,8 +177,18 @@ impl Walk {
     fn response_to(&mut self, from: usize, requested: &Command, outcome: &Outcome) {
         let result = respond(outcome);
         let command = match *requested {
-            Command::Pay(ref request) => {
-                Command::RecordPayment(command::RecordPayment { order: request.order, result })
+            Command::Pay(ref request) => match outcome {
+                Outcome::PaymentPending(_) | Outcome::ConfirmationRequested(_) => return,
+                Outcome::Held(_) => Command::RecordHold(command::RecordHold { order: request.order }),
+                _ => Command::RecordPayment(command::RecordPayment { order: request.order, result }),
+            },
+            Command::CapturePayment(command::CapturePayment { payment, .. }) => {
+                let known = self.provinces[from].state.orders().find(|order| order.payment == payment);
+                let Some(order) = known.map(|order| order.id) else { return };
+                Command::RecordCapture(command::RecordCapture { order })
+            }
+            Command::CreditAward(command::CreditAward { award, .. }) => {
+                Command::RecordAward(command::RecordAward { award, result })
             }
             Command::ReversePayment(command::ReversePayment { order, .. }) if *outcome == Outcome::Reversed => {
                 Command::RecordReversal(command::RecordReversal { order })

@@ -192,7 +192,7 @@ impl Walk {
     }
 
     /// Responds to delivery webhooks, usually with an acceptance.
-    fn respond_to_webhooks(&mut self, at: usize, draw: &mut Draw) {
+    pub(crate) fn respond_to_webhooks(&mut self, at: usize, draw: &mut Draw) {
         let province = &mut self.provinces[at];
         let webhooks = province.state.effects_from(EffectId(0)).filter_map(|row| match row.effect {
             Effect::DeliveryWebhook { order, .. } => Some(order),

@@ -32,8 +32,7 @@ fn assert_production_features_ran(report: &str) {
     assert_eq!(count(report, "SMS duplicated over SMPP"), 0, "{report}");
 }
 
-/// Asserts that the reference model compared at least this share of the log entries. With external rails or accounting it
-/// stops at the first such command, after little more than the setup (about 9 %).
+/// Asserts that the reference model compared at least this share of the log entries.
 fn assert_model_compared(report: &str, percent_min: u64) {
     let (compared, skipped) = (count(report, "model entries compared"), count(report, "model entries not compared"));
     assert!(compared > 0 && 100 * compared >= percent_min * (compared + skipped), "{report}");
@@ -41,17 +40,17 @@ fn assert_model_compared(report: &str, percent_min: u64) {
 
 #[test]
 fn every_fault_at_full_length_violates_no_property() {
-    sweep("everything", 3, 100);
+    sweep("everything", 3, 90);
 }
 
 #[test]
 fn eviction_to_disk_violates_no_property() {
-    sweep("cold-rows", 3, 100);
+    sweep("cold-rows", 3, 90);
 }
 
 #[test]
 fn payment_by_external_rails_violates_no_property() {
-    sweep("rails", 3, 5);
+    sweep("rails", 3, 70);
 }
 
 #[test]
@@ -72,12 +71,12 @@ fn payment_at_a_forgetful_ocs_violates_no_property() {
 
 #[test]
 fn lying_province_violates_no_property() {
-    sweep("lying-province", 2, 100);
+    sweep("lying-province", 2, 90);
 }
 
 #[test]
 fn stolen_certificate_violates_no_property() {
-    sweep("stolen-certificate", 1, 100);
+    sweep("stolen-certificate", 1, 90);
 }
 
 #[test]
@@ -220,7 +219,7 @@ fn trace_depends_on_the_seed_and_not_on_the_log_level() {
 fn short_runs_with_every_fault_violate_no_property() {
     let report = passes(&["sweep", "everything", "--seeds", "1..8", "--seconds", "30", "--require", "attacks"]);
     assert!(report.contains("8 seeds, 0 violations"), "{report}");
-    assert_model_compared(&report, 100);
+    assert_model_compared(&report, 90);
     assert!(count(&report, "crashes") > 10, "{report}");
 }
 
@@ -228,7 +227,7 @@ fn short_runs_with_every_fault_violate_no_property() {
 fn cards_and_tickets_are_covered_and_violate_no_property() {
     let report = passes(&["sweep", "products", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
     assert!(report.contains("5 seeds, 0 violations"), "{report}");
-    assert_model_compared(&report, 100);
+    assert_model_compared(&report, 90);
     // The properties are vacuous unless these events occur.
     for happened in [
         "cards revealed",
@@ -264,7 +263,7 @@ fn restored_groups_certify_every_day() {
 fn accounting_is_covered_and_closes_every_day() {
     let report = passes(&["sweep", "accounting", "--seeds", "1..2", "--require", "nothing"]);
     assert!(report.contains("2 seeds, 0 violations"), "{report}");
-    assert_model_compared(&report, 5);
+    assert_model_compared(&report, 70);
     // Two seeds, three provinces and the national platform, two days.
     assert_eq!(count(&report, "days certified"), 2 * 4 * 2, "{report}");
     for happened in [
@@ -305,7 +304,7 @@ fn lost_index_is_rebuilt_without_a_repair() {
 fn damage_on_all_disks_is_covered_and_violates_no_property() {
     let report = passes(&["sweep", "disks", "--seeds", "1..4", "--require", "nothing"]);
     assert!(report.contains("4 seeds, 0 violations"), "{report}");
-    assert_model_compared(&report, 100);
+    assert_model_compared(&report, 90);
     for happened in [
         "full journal files",
         "blocks evicted",

@@ -209,19 +209,6 @@ impl Script {
         }
     }
 
-    /// Returns `true` if subscribers only use virtual accounts, with their password and through the HTTP API, and there
-    /// are no awards.
-    #[must_use]
-    pub fn uses_only_wallets(&self) -> bool {
-        let is_other = |step: &Step| {
-            matches!(step.usage.class, Class::Isag | Class::Handset)
-                || matches!(step.keyword(), "sp-charge" | "fund-pool" | "award")
-                || matches!(step.keyword(), "phone-order" | "recharge" | "make-default" | "migrate")
-        };
-        ![Partner::Bank, Partner::Ismp, Partner::Upp].into_iter().any(|partner| self.uses(partner))
-            && !self.steps().any(is_other)
-    }
-
     /// Returns `true` if a step injects a fault.
     #[must_use]
     pub fn has_faults(&self) -> bool {

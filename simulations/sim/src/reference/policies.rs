@@ -1,38 +1,39 @@
-//! Policy data: limits and windows (source §5.2).
+//! Policies (source §5.2) and the state version.
 
 use mpss_domain::accounts::Limits;
-use mpss_domain::accounts::Tier;
 use mpss_domain::accounts::policy::Policy;
-use mpss_domain::{AccountKind, Money, Outcome, Refusal};
+use mpss_domain::fulfilment::bills::BillPolicy;
+use mpss_domain::{Account, Money, Outcome, Refusal, StateVersion};
 
-use super::Reference;
+use super::step::{Step, require};
 
 /// Highest permitted limit.
 const SUM_MAX: Money = Money::yuan(10_000_000_000);
 
-impl Reference {
-    pub(super) fn limits(&self, kind: AccountKind, tier: Tier) -> &Limits {
-        let kind = match kind {
-            AccountKind::Communication => 0,
-            AccountKind::StoredValue => 1,
-            AccountKind::Bank => 2,
-        };
-        let tier = match tier {
-            Tier::Anonymous => 0,
-            Tier::Basic => 1,
-            Tier::Full => 2,
-        };
-        &self.policy.limits[kind][tier]
+impl Step<'_> {
+    /// Returns the maximum limits for an account's kind and its owner's tier.
+    pub(super) fn maximums(&self, account: &Account) -> Limits {
+        let tier = self.subscriber(account.msisdn).map(|subscriber| subscriber.tier).unwrap_or_default();
+        self.before.policy().limits[account.kind as usize][tier as usize]
     }
 
     /// Accepts only a newer, consistent policy.
     pub(super) fn set_policy(&mut self, policy: &Policy) -> Result<Outcome, Refusal> {
-        if policy.version <= self.policy.version || contradicts_itself(policy) {
-            return Err(Refusal::PolicyNotNewer);
-        }
-        self.policy = policy.clone();
-        self.pruning.rules_changed();
+        require(policy.version > self.before.policy().version && !contradicts_itself(policy), Refusal::PolicyNotNewer)?;
+        self.expect("the policy", policy, self.found.state.policy());
         Ok(Outcome::Done)
+    }
+
+    pub(super) fn set_bill_policy(&mut self, policy: &BillPolicy) -> Result<Outcome, Refusal> {
+        require(policy.version > self.before.bill_policy().version && policy.is_consistent(), Refusal::PolicyNotNewer)?;
+        self.expect("the bill policy", policy, self.found.state.bill_policy());
+        Ok(Outcome::Done)
+    }
+
+    /// The version never decreases.
+    pub(super) fn raise_version(&mut self, to: StateVersion) -> Outcome {
+        self.expect("the state version", &self.before.version().max(to), &self.found.state.version());
+        Outcome::Done
     }
 }
 
