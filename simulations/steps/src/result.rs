@@ -213,6 +213,8 @@ pub struct NamedMessage {
     pub request: usize,
     /// The line of the last request, `together` or `close-day` that had started; 0 before the first.
     pub line: usize,
+    /// `true` if a step has held, dropped or duplicated it.
+    pub is_hit: bool,
 }
 
 /// A request or a response between two parties.

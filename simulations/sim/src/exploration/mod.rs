@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use mpss_steps::{CaseKind, MessageName, NamedMessage, Party, RunResult as StepResults};
+use mpss_steps::{CaseKind, MessageKind, MessageName, NamedMessage, Party, RunResult as StepResults, StepStatus};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::record::{Record, RunResult};
@@ -21,6 +21,7 @@ const DELAY: &str = "45s";
 const DOWNTIME: &str = "5s";
 /// The number of equal requests of one step that are explored by default. Further ones poll for a result.
 const REPEATS_MAX: usize = 2;
+const REQUEST: MessageName = MessageName::request(MessageKind::Request);
 
 /// A fault at a request or at its response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -64,14 +65,15 @@ impl MessageFault {
     }
 
     /// Returns the step that injects it at request number `request`, when it stands before the step of that request.
-    /// Returns `None` if the request has no response or no such leader.
+    /// Returns `None` if there is no such message or leader, or if a step already hits the message.
     fn step(self, messages: &[NamedMessage], request: usize) -> Option<String> {
         let NamedMessage { name, from, to, line, .. } = &messages[request];
         let name = MessageName { is_response: self.hits_response(), ..*name };
-        let mut equal = messages.iter().filter(|other| other.name == name && messages[other.request].line >= *line);
-        let skip = match equal.position(|other| other.request == request)? {
-            0 => String::new(),
-            count => format!(" skip={count}"),
+        let mut equal =
+            messages.iter().filter(|other| other.name == name && messages[other.request].line >= *line).enumerate();
+        let skip = match equal.find(|(_, other)| other.request == request).filter(|(_, other)| !other.is_hit)? {
+            (0, _) => String::new(),
+            (count, _) => format!(" skip={count}"),
         };
         let crash = |party: &Party| match party {
             Party::Node { province, .. } => Some(format!("crash leader:{province} at={name}{skip} for={DOWNTIME}")),
@@ -221,7 +223,9 @@ impl Trial {
     pub fn of(variant: Variant, record: Result<&Record, &str>) -> Self {
         let steps = record.ok().and_then(|record| record.steps.as_ref());
         let violation = record.ok().and_then(|record| record.violations.first());
-        let (outcome, detail) = match (record, violation, steps.and_then(StepResults::failed_step)) {
+        let missed =
+            steps.and_then(|steps| steps.steps().find(|step| step.line == 0 && step.status != StepStatus::Passed));
+        let (outcome, detail) = match (record, violation, missed.or(steps.and_then(StepResults::failed_step))) {
             (Err(reason), ..) => (Outcome::Inconclusive, reason.to_owned()),
             (Ok(record), Some(first), _) => {
                 let outcome =
@@ -294,8 +298,9 @@ impl Exploration {
         let first_line = cases.flat_map(|case| &case.steps).map(|step| step.line).next().unwrap_or(0);
         let omission = |index: usize, message: &NamedMessage| {
             let is_equal = |other: &&NamedMessage| (other.name, other.line) == (message.name, message.line);
-            // Each request of a `together` block is another one.
-            let may_poll = matches!(message.from, Party::Node { .. });
+            // A `together` block has several requests.
+            let is_of_step = |other: &&NamedMessage| other.line == message.line && other.name == REQUEST;
+            let repeats_max = REPEATS_MAX * messages.iter().filter(is_of_step).count().max(1);
             if self.is_exhaustive {
                 None
             } else if message.line < first_line {
@@ -303,7 +308,7 @@ impl Exploration {
             } else if message.name.kind.is_auxiliary() {
                 Some(Omission::Auxiliary)
             } else {
-                (may_poll && messages[..index].iter().filter(is_equal).count() >= REPEATS_MAX).then_some(Omission::Poll)
+                (messages[..index].iter().filter(is_equal).count() >= repeats_max).then_some(Omission::Poll)
             }
         };
         let requests = messages.iter().enumerate().filter(|(_, message)| !message.name.is_response);

@@ -1,6 +1,6 @@
 //! The variants of a scenario, from hand-written messages.
 
-use mpss_steps::{CaseResult, StepResult, StepStatus};
+use mpss_steps::{CaseResult, StepResult};
 
 use super::*;
 use crate::record::Violation;
@@ -14,7 +14,8 @@ fn exchanges(requests: &[(usize, &str)]) -> Vec<NamedMessage> {
     for &(line, name) in requests {
         let name: MessageName = name.parse().expect("a name");
         let from = if name.kind.name() == "request" { Party::Subscriber } else { node("44") };
-        let request = NamedMessage { name, from, to: node("51"), sent_ms: 0, request: messages.len(), line };
+        let request =
+            NamedMessage { name, from, to: node("51"), sent_ms: 0, request: messages.len(), line, is_hit: false };
         messages.extend([request.clone(), NamedMessage { name: MessageName::response(name.kind), ..request }]);
     }
     messages
@@ -66,6 +67,14 @@ fn requests_that_are_left_out_are_counted_unless_all_are_explored() {
 }
 
 #[test]
+fn message_that_a_step_already_hits_gets_no_fault() {
+    let mut baseline = results(&[(4, "payment")]);
+    baseline.named_messages[0].is_hit = true;
+    let variants = Exploration::new(baseline, false).single_variants();
+    assert!(variants.len() == 3 && variants.iter().all(|variant| variant.added[0].fault.hits_response()));
+}
+
+#[test]
 fn second_fault_hits_the_recovery_from_the_first_before_other_requests() {
     let mut exploration = Exploration::new(results(&[(4, "payment"), (5, "request")]), false);
     let first = exploration.single_variants().remove(0);
@@ -81,10 +90,10 @@ fn outcome_depends_on_the_violations_and_on_the_step_that_failed() {
     let variant = Exploration::new(results(&[(4, "payment")]), false).single_variants().remove(0);
     let first = mpss_steps::steps_line(&variant.scenario(&base).to_toml());
     let trial = |failed: Option<usize>, result| {
-        let mut steps = results(&[]);
+        let mut steps = StepResults { cases: vec![CaseResult::default()], ..StepResults::default() };
         let failed =
             failed.map(|line| StepResult { line: first + line, status: StepStatus::Failed, ..StepResult::default() });
-        steps.cases[1].steps.extend(failed);
+        steps.cases[0].steps.extend(failed);
         variant.renumber(&base, &mut steps);
         let violations = Vec::from_iter((result != RunResult::Passed).then(Violation::default));
         Trial::of(variant.clone(), Ok(&Record { steps: Some(steps), result, violations, ..Record::default() }))

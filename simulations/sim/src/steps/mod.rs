@@ -55,6 +55,9 @@ struct SimTestBed {
     messages: MessageLog,
     /// Number of phone numbers that the steps have taken, by province.
     numbers_taken: Mutex<BTreeMap<ProvinceId, usize>>,
+    /// `true` if requests go to the leader, as on real nodes, so that a step can crash the sender of a message. Under
+    /// random faults they go to each node in turn.
+    prefers_leader: bool,
     /// Number of attempts so far, which selects the next node.
     attempts: AtomicU64,
     /// Start of the current step, in ms since the start of the run.
@@ -76,6 +79,7 @@ pub(crate) async fn run(
     let country = session.country().clone();
     let random = country.random().named("steps");
     let bed = SimTestBed {
+        prefers_leader: scenario.has_only_steps() && injections.is_empty(),
         clock: country.calendar().external(),
         faults: StepFaults::new(faults, injections),
         messages: MessageLog::new(scenario.has_only_steps()),

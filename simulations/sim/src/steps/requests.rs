@@ -46,8 +46,10 @@ impl SimTestBed {
         }
         self.record_request(&call);
         let sent_ms = clock.elapsed_ms();
+        let mut leader = self.country().leader(call.province).filter(|_| self.prefers_leader);
         for _ in 0..replicas {
-            let node = name_of(call.province, 1 + self.attempts.fetch_add(1, Ordering::Relaxed) % replicas);
+            let next = name_of(call.province, 1 + self.attempts.fetch_add(1, Ordering::Relaxed) % replicas);
+            let node = leader.take().unwrap_or(next);
             match Box::pin(self.attempt(&node, &call)).await {
                 Ok(reply) => {
                     self.record_response(&call, &reply, sent_ms);

@@ -10,9 +10,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
+use futures::future::{join, join_all};
 use mpss_domain::ProvinceId;
 use mpss_runtime::BoxFuture;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::oneshot::error::RecvError;
+use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
 use crate::result::{FaultPeriod, NamedMessage, Party};
@@ -39,22 +42,18 @@ pub(crate) struct Route {
     pub(crate) to: Party,
 }
 
-/// The messages that a step refers to.
-#[derive(Debug, Clone)]
-pub(crate) enum Selector {
-    /// The messages with this name. The provinces are those of the request, also for a response.
-    Named { name: MessageName, from: Option<ProvinceId>, to: Option<ProvinceId> },
-    /// All requests to a partner.
-    To(Party),
+/// The messages that a step names. The provinces are those of the request, also for a response.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Selector {
+    pub(crate) name: MessageName,
+    pub(crate) from: Option<ProvinceId>,
+    pub(crate) to: Option<ProvinceId>,
 }
 
 impl Selector {
-    fn selects(&self, message: MessageName, sender: &Party, receiver: &Party) -> bool {
+    fn selects(&self, name: MessageName, sender: &Party, receiver: &Party) -> bool {
         let is = |party: &Party, wanted: Option<ProvinceId>| wanted.is_none_or(|id| *party == Party::province(id));
-        match self {
-            Self::Named { name, from, to } => *name == message && is(sender, *from) && is(receiver, *to),
-            Self::To(partner) => !message.is_response && partner == receiver,
-        }
+        self.name == name && is(sender, self.from) && is(receiver, self.to)
     }
 }
 
@@ -63,15 +62,18 @@ impl Selector {
 pub(crate) enum Action {
     /// The message waits until the rule ends.
     Hold,
+    /// Like [`Action::Hold`], while another fault begins. It leaves the message to the other rules, too.
+    Trigger,
     /// The message is lost.
     Drop,
-    /// The request arrives a second time, before its sender gets the first response.
+    /// The request arrives twice at once.
     Duplicate,
     /// The request arrives a second time when the rule ends.
     DuplicateLate,
 }
 
 /// What a step asks of the interceptor. It applies to the requests that are sent after the step, and to their responses.
+/// Of several rules, the first hits a message, and the others wait for the next.
 #[derive(Debug, Clone)]
 pub(crate) struct Rule {
     pub(crate) selector: Selector,
@@ -80,28 +82,34 @@ pub(crate) struct Rule {
     pub(crate) skip: u32,
     /// The number of messages that it hits; `None` for all.
     pub(crate) times: Option<u32>,
-    /// Its name in the list of faults; `None` if it is not listed.
-    pub(crate) text: Option<String>,
+    /// Its name in the list of faults.
+    pub(crate) text: String,
 }
 
 /// The position of a rule among those of its script.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RuleId(usize);
 
-/// Kept by a released message until its receiver has handled it.
-type Ticket = mpsc::Sender<()>;
+/// The position of an outage among those of its script.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct OutageId(usize);
+
+/// Given to a message at its release. It is used once the receiver has responded, and dropped if it has not.
+type Ticket = oneshot::Sender<()>;
 
 #[derive(Debug)]
 struct ActiveRule {
     rule: Rule,
     /// The number of messages that were sent before the rule.
     since: usize,
-    /// The number of messages that it has selected, including the skipped ones.
+    /// The number of messages that it has selected, including those that it has not hit.
     selected: u32,
+    hits: u32,
     /// The times of its first and last effect, in ms.
     period: Option<(u64, u64)>,
     has_ended: bool,
-    held: Vec<oneshot::Sender<Ticket>>,
+    /// The held messages, with their positions among those of the script.
+    held: Vec<(usize, oneshot::Sender<Ticket>)>,
 }
 
 #[derive(Debug)]
@@ -110,6 +118,7 @@ struct State {
     /// The time of `start` on the test bed's clock, in ms.
     start_ms: u64,
     rules: Vec<ActiveRule>,
+    outages: Vec<(Party, FaultPeriod)>,
     messages: Vec<NamedMessage>,
     /// The line of the last [mark](Interceptor::mark).
     line: usize,
@@ -120,10 +129,12 @@ struct State {
 struct Fate {
     /// The position of the message among those of its script.
     number: usize,
-    is_lost: bool,
+    /// The action of the rule or outage that has hit it, apart from triggers.
+    action: Option<Action>,
+    /// The releases that it waits for.
     holds: Vec<oneshot::Receiver<Ticket>>,
-    copies: u32,
-    late_copies: Vec<oneshot::Receiver<Ticket>>,
+    /// The release that its copy waits for.
+    late_copy: Option<oneshot::Receiver<Ticket>>,
 }
 
 impl State {
@@ -131,52 +142,63 @@ impl State {
         self.start_ms + u64::try_from(self.start.elapsed().as_millis()).unwrap_or_default()
     }
 
+    fn is_down(&self, partner: &Party) -> bool {
+        self.outages.iter().any(|(down, period)| down == partner && period.to_ms.is_none())
+    }
+
     /// Records a request, or the response to request number `request`, and applies the rules to it.
     fn send(&mut self, route: &Route, request: Option<usize>) -> Fate {
         let Route { kind, from, to } = route.clone();
         let name = MessageName { kind, is_response: request.is_some() };
         let sent_ms = self.now_ms();
-        let mut fate = Fate { number: self.messages.len(), ..Fate::default() };
+        let action = (!name.is_response && self.is_down(&to)).then_some(Action::Drop);
+        let mut fate = Fate { number: self.messages.len(), action, ..Fate::default() };
         let request = request.unwrap_or(fate.number);
         for active in self.rules.iter_mut().filter(|active| !active.has_ended && active.since <= request) {
             if active.rule.selector.selects(name, &from, &to) {
                 active.apply(&mut fate, sent_ms);
             }
         }
-        self.messages.push(NamedMessage { name, from, to, sent_ms, request, line: self.line });
+        let is_hit = fate.action.is_some();
+        self.messages.push(NamedMessage { name, from, to, sent_ms, request, line: self.line, is_hit });
         fate
     }
 }
 
 impl ActiveRule {
     fn apply(&mut self, fate: &mut Fate, now_ms: u64) {
+        let Rule { action, skip, times, .. } = self.rule;
         self.selected = self.selected.saturating_add(1);
-        let hits = self.selected.saturating_sub(self.rule.skip);
-        if hits == 0 || self.rule.times.is_some_and(|times| hits > times) {
+        let is_taken = fate.action.is_some() && action != Action::Trigger;
+        if self.selected <= skip || times == Some(self.hits) || is_taken {
             return;
         }
+        self.hits = self.hits.saturating_add(1);
         self.period.get_or_insert((now_ms, now_ms)).1 = now_ms;
+        if action != Action::Trigger {
+            fate.action = Some(action);
+        }
+        let number = fate.number;
         let mut hold = || {
             let (sender, released) = oneshot::channel();
-            self.held.push(sender);
+            self.held.push((number, sender));
             released
         };
-        match self.rule.action {
-            Action::Hold => fate.holds.push(hold()),
-            Action::Drop => fate.is_lost = true,
-            Action::Duplicate => fate.copies += 1,
-            Action::DuplicateLate => fate.late_copies.push(hold()),
+        match action {
+            Action::Hold | Action::Trigger => fate.holds.push(hold()),
+            Action::DuplicateLate => fate.late_copy = Some(hold()),
+            Action::Drop | Action::Duplicate => {}
         }
     }
 
-    /// Ends the rule, and returns the number of messages that it has released.
-    fn end(&mut self, ticket: &Ticket, now_ms: u64) -> usize {
+    /// Ends the rule, and returns the messages that it holds.
+    fn end(&mut self, now_ms: u64) -> Vec<(usize, oneshot::Sender<Ticket>)> {
         let lasts_until_now = !self.has_ended && (self.rule.times.is_none() || !self.held.is_empty());
         if let Some((_, last_ms)) = self.period.as_mut().filter(|_| lasts_until_now) {
             *last_ms = now_ms;
         }
         self.has_ended = true;
-        self.held.drain(..).filter_map(|held| held.send(ticket.clone()).ok()).count()
+        std::mem::take(&mut self.held)
     }
 }
 
@@ -193,25 +215,35 @@ pub(crate) struct Carriage<'a, R, E> {
 impl Interceptor {
     /// Starts a script without rules. `now_ms` is the time on the test bed's clock.
     pub(crate) fn begin(&self, now_ms: u64) {
-        let state = State { start: Instant::now(), start_ms: now_ms, rules: Vec::new(), messages: Vec::new(), line: 0 };
-        self.state.send_replace(Some(state));
+        self.state.send_replace(Some(State {
+            start: Instant::now(),
+            start_ms: now_ms,
+            rules: Vec::new(),
+            outages: Vec::new(),
+            messages: Vec::new(),
+            line: 0,
+        }));
     }
 
-    /// Ends the script, and returns its messages and the periods of its rules.
-    pub(crate) async fn finish(&self) -> (Vec<NamedMessage>, Vec<FaultPeriod>) {
-        self.end_all().await;
-        let Some(State { rules, messages, .. }) = self.state.send_replace(None) else { return Default::default() };
+    /// Ends the script, and returns its messages and the periods of its rules and outages.
+    pub(crate) fn finish(&self) -> (Vec<NamedMessage>, Vec<FaultPeriod>) {
+        let Some(state) = self.state.send_replace(None) else { return Default::default() };
         let period = |active: ActiveRule| {
-            let (from_ms, to_ms) = active.period?;
-            Some(FaultPeriod { from_ms, to_ms: Some(to_ms), text: active.rule.text? })
+            let (from_ms, to_ms) = active.period.filter(|_| active.rule.action != Action::Trigger)?;
+            Some(FaultPeriod { from_ms, to_ms: Some(to_ms), text: active.rule.text })
         };
-        (messages, rules.into_iter().filter_map(period).collect())
+        let outages = state.outages.into_iter().map(|(_, period)| period);
+        (state.messages, state.rules.into_iter().filter_map(period).chain(outages).collect())
     }
 
     fn change<R: Default>(&self, change: impl FnOnce(&mut State) -> R) -> R {
         let mut result = R::default();
         self.state.send_modify(|state| result = state.as_mut().map(change).unwrap_or_default());
         result
+    }
+
+    fn is(&self, holds: impl FnOnce(&State) -> bool) -> bool {
+        self.state.borrow().as_ref().is_some_and(holds)
     }
 
     async fn wait_for(&self, holds: impl Fn(&State) -> bool) {
@@ -224,24 +256,49 @@ impl Interceptor {
         self.change(|state| state.line = line);
     }
 
-    /// Adds a rule. A rule for a whole partner is in effect at once, and any other from its first message.
+    /// Adds a rule.
     pub(crate) fn add(&self, rule: Rule) -> RuleId {
         RuleId(self.change(|state| {
-            let period = matches!(rule.selector, Selector::To(_)).then(|| (state.now_ms(), state.now_ms()));
             let since = state.messages.len();
-            state.rules.push(ActiveRule { rule, since, selected: 0, period, has_ended: false, held: Vec::new() });
+            let held = Vec::new();
+            state.rules.push(ActiveRule { rule, since, selected: 0, hits: 0, period: None, has_ended: false, held });
             state.rules.len() - 1
         }))
     }
 
-    /// Waits until a rule is in effect. Returns `false` if it ends first.
-    pub(crate) async fn begun(&self, id: RuleId) -> bool {
-        self.wait_for(|state| state.rules[id.0].period.is_some() || state.rules[id.0].has_ended).await;
-        self.change(|state| state.rules[id.0].period.is_some())
+    /// Loses every request to `partner` from now on, including those that are held. `text` names the outage.
+    pub(crate) fn begin_outage(&self, partner: Party, text: String) -> OutageId {
+        OutageId(self.change(|state| {
+            state.outages.push((partner, FaultPeriod { from_ms: state.now_ms(), to_ms: None, text }));
+            state.outages.len() - 1
+        }))
+    }
+
+    /// Ends one outage, or all.
+    pub(crate) fn end_outages(&self, only: Option<OutageId>) {
+        self.change(|state| {
+            let now_ms = state.now_ms();
+            for (index, (_, period)) in state.outages.iter_mut().enumerate() {
+                if only.is_none_or(|id| id.0 == index) {
+                    period.to_ms.get_or_insert(now_ms);
+                }
+            }
+        });
+    }
+
+    /// Waits until a rule has hit `count` messages. Returns `false` if it ends first.
+    pub(crate) async fn has_hit(&self, id: RuleId, count: u32) -> bool {
+        self.wait_for(|state| state.rules[id.0].hits >= count || state.rules[id.0].has_ended).await;
+        self.is(|state| state.rules[id.0].hits >= count)
+    }
+
+    /// Waits until a rule has ended.
+    pub(crate) async fn ended(&self, id: RuleId) {
+        self.wait_for(|state| state.rules[id.0].has_ended).await;
     }
 
     /// Waits until a selected message has been sent since the last mark.
-    pub(crate) async fn sent(&self, selector: &Selector) {
+    pub(crate) async fn sent(&self, selector: Selector) {
         self.wait_for(|state| {
             let mut recent = state.messages.iter().rev().take_while(|message| message.line == state.line);
             recent.any(|message| selector.selects(message.name, &message.from, &message.to))
@@ -249,38 +306,47 @@ impl Interceptor {
         .await;
     }
 
-    /// Ends rules, and waits until the receivers have handled the messages that the rules held. Returns their number.
+    /// Ends rules, and releases their messages in order, each after the response to the one before. Returns the number of
+    /// those that have reached their receiver. If the future is dropped, the others are released at once.
     pub(crate) async fn end(&self, ids: &[RuleId]) -> usize {
         self.end_where(|id, _| ids.contains(&id)).await
     }
 
-    /// Like [`Self::end`], for all rules that are in effect.
-    pub(crate) async fn end_begun(&self) {
-        self.end_where(|_, active| active.period.is_some()).await;
+    /// Like [`Self::end`], for the outages and for all rules that have hit a message, except `kept`.
+    pub(crate) async fn end_begun(&self, kept: &[RuleId]) {
+        self.end_outages(None);
+        self.end_where(|id, active| active.hits > 0 && !kept.contains(&id)).await;
     }
 
-    /// Like [`Self::end`], for all rules.
+    /// Like [`Self::end`], for all outages and rules.
     pub(crate) async fn end_all(&self) {
+        self.end_outages(None);
         self.end_where(|_, _| true).await;
     }
 
     async fn end_where(&self, is_chosen: impl Fn(RuleId, &ActiveRule) -> bool) -> usize {
-        let (ticket, mut handled) = mpsc::channel(1);
-        let released = self.change(|state| {
+        let mut held: Vec<_> = self.change(|state| {
             let now_ms = state.now_ms();
             let chosen = state.rules.iter_mut().enumerate().filter(|(id, active)| is_chosen(RuleId(*id), active));
-            chosen.map(|(_, active)| active.end(&ticket, now_ms)).sum()
+            chosen.flat_map(|(_, active)| active.end(now_ms)).collect()
         });
-        drop(ticket);
-        handled.recv().await;
-        released
+        held.sort_by_key(|(number, _)| *number);
+        let mut arrived = 0;
+        for (_, release) in held {
+            let (ticket, used) = oneshot::channel();
+            // The message is gone if its sender has crashed.
+            drop(release.send(ticket));
+            arrived += usize::from(used.await.is_ok());
+        }
+        arrived
     }
 
-    fn may_hit(&self, route: &Route) -> bool {
-        let names = [MessageName::request(route.kind), MessageName::response(route.kind)];
-        let selects = |rule: &Rule| names.iter().any(|name| rule.selector.selects(*name, &route.from, &route.to));
-        let state = self.state.borrow();
-        state.iter().flat_map(|state| &state.rules).any(|active| !active.has_ended && selects(&active.rule))
+    fn may_hit(&self, Route { kind, from, to }: &Route) -> bool {
+        let names = [MessageName::request(*kind), MessageName::response(*kind)];
+        let selects = |rule: &Rule| names.iter().any(|name| rule.selector.selects(*name, from, to));
+        self.is(|state| {
+            state.is_down(to) || state.rules.iter().any(|active| !active.has_ended && selects(&active.rule))
+        })
     }
 
     /// Sends a request under the rules. Returns `None` if a rule has kept the response away until the timeout.
@@ -318,36 +384,54 @@ impl Interceptor {
         Carriage { send, late, .. }: Carriage<'_, R, E>,
         sender: oneshot::Sender<Result<R, E>>,
     ) {
-        let tickets = futures::future::join_all(request.holds).await;
-        if request.is_lost {
+        let is_down = || self.is(|state| state.is_down(&route.to));
+        let tickets = join_all(request.holds).await;
+        if request.action == Some(Action::Drop) || is_down() {
             return;
         }
-        let result = send().await;
-        let mut repeated = Vec::new();
-        for _ in 0..request.copies {
-            repeated.extend(send().await.ok());
-        }
-        let response = if result.is_ok() {
-            self.change(|state| state.send(&route, Some(request.number)))
-        } else {
-            Fate::default()
+        let (result, copy) = match request.action {
+            // The client of the bank matches responses by trace number, so it cannot await two with the same.
+            Some(Action::Duplicate) if route.to == Party::Bank => {
+                let first = send().await;
+                (first, send().await.ok())
+            }
+            Some(Action::Duplicate) => join(send(), send().map(Result::ok)).await,
+            _ => (send().await, None),
         };
-        drop(tickets);
+        let mut response = Fate::default();
+        if result.is_ok() {
+            response = self.change(|state| state.send(&route, Some(request.number)));
+            confirm(tickets);
+        } else {
+            drop(tickets);
+        }
         let respond = async {
-            futures::future::join_all(response.holds).await;
-            if !response.is_lost
+            confirm(join_all(response.holds).await);
+            if response.action != Some(Action::Drop)
                 && let Err(Ok(unwanted)) = sender.send(result)
             {
                 late(unwanted);
             }
-            repeated.into_iter().for_each(&late);
+            copy.into_iter().for_each(&late);
         };
         let repeat = async {
-            for released in request.late_copies {
-                let _ticket = released.await;
-                send().await.into_iter().for_each(&late);
+            let Some(released) = request.late_copy else { return };
+            let ticket = released.await;
+            if !is_down()
+                && let Ok(response) = send().await
+            {
+                confirm([ticket]);
+                late(response);
             }
         };
-        futures::future::join(respond, repeat).await;
+        join(respond, repeat).await;
+    }
+}
+
+/// Tells the steps that have released a message that it has arrived.
+fn confirm(tickets: impl IntoIterator<Item = Result<Ticket, RecvError>>) {
+    for ticket in tickets.into_iter().flatten() {
+        // The step may have timed out.
+        let _ = ticket.send(());
     }
 }

@@ -8,7 +8,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const PAYMENT: MessageName = MessageName::request(MessageKind::Payment);
 const RESPONSE: MessageName = MessageName::response(MessageKind::Payment);
 
-/// A sender, and a receiver that echoes a request after 10 ms.
+/// A sender, and a receiver that echoes a request after 10 ms, or request 1 after 15 ms.
 #[derive(Clone, Default)]
 struct Link {
     interceptor: Interceptor,
@@ -21,8 +21,8 @@ fn province(code: u8) -> ProvinceId {
 }
 
 fn rule(name: MessageName, action: Action, times: Option<u32>) -> Rule {
-    let selector = Selector::Named { name, from: None, to: Some(province(51)) };
-    Rule { selector, action, skip: 0, times, text: Some("rule".to_owned()) }
+    let selector = Selector { name, from: None, to: Some(province(51)) };
+    Rule { selector, action, skip: 0, times, text: "rule".to_owned() }
 }
 
 impl Link {
@@ -38,7 +38,7 @@ impl Link {
         let send = move || -> BoxFuture<'static, Result<u32, ()>> {
             let received = received.clone();
             Box::pin(async move {
-                tokio::time::sleep(Duration::from_millis(10)).await;
+                tokio::time::sleep(Duration::from_millis(if request == 1 { 15 } else { 10 })).await;
                 received.lock().push(request);
                 Ok(request)
             })
@@ -64,7 +64,7 @@ async fn held_requests_time_out_and_have_arrived_in_order_when_the_rule_has_ende
     assert_eq!(*link.received.lock(), [3, 1, 2]);
     assert_eq!(link.send(4).await, Some(4));
     assert_eq!(*link.late.lock(), [1, 2]);
-    let (_, periods) = link.interceptor.finish().await;
+    let (_, periods) = link.interceptor.finish();
     assert_eq!(periods, [FaultPeriod { from_ms: 0, to_ms: Some(4_010), text: "rule".to_owned() }]);
 }
 
@@ -75,7 +75,7 @@ async fn dropped_request_is_not_executed_but_a_dropped_response_is() {
         let start = Instant::now();
         assert_eq!([link.send(1).await, link.send(2).await, link.send(3).await], [Some(1), None, Some(3)], "{name}");
         assert_eq!(*link.received.lock(), received, "{name}");
-        assert_eq!(start.elapsed(), TIMEOUT + Duration::from_millis(20), "the sender waits for its timeout");
+        assert_eq!(start.elapsed(), TIMEOUT + Duration::from_millis(25), "the sender waits for its timeout");
     }
 }
 
@@ -92,14 +92,23 @@ async fn duplicate_arrives_before_the_response_and_a_held_copy_when_the_rule_end
 
 #[tokio::test(start_paused = true)]
 async fn outage_executes_no_request_to_its_partner() {
-    let (link, _) = Link::with(Rule { selector: Selector::To(Party::Bank), ..rule(PAYMENT, Action::Drop, None) });
-    for request in 1..=20 {
-        assert_eq!(link.send_to(Party::Bank, request).await, None);
-    }
-    assert_eq!(link.send_to(Party::Ismp, 21).await, Some(21));
-    link.interceptor.end_begun().await;
-    assert_eq!(link.send_to(Party::Bank, 22).await, Some(22));
-    assert_eq!(*link.received.lock(), [21, 22]);
+    let selector = Selector { name: PAYMENT, from: None, to: None };
+    let (link, held) = Link::with(Rule { selector, ..rule(PAYMENT, Action::Hold, Some(1)) });
+    assert_eq!(link.send_to(Party::Bank, 1).await, None);
+    link.interceptor.begin_outage(Party::Bank, String::new());
+    assert_eq!(link.interceptor.end(&[held]).await, 0, "the held request is lost too");
+    assert_eq!([link.send_to(Party::Bank, 2).await, link.send_to(Party::Ismp, 3).await], [None, Some(3)]);
+    link.interceptor.end_begun(&[]).await;
+    assert_eq!(link.send_to(Party::Bank, 4).await, Some(4));
+    assert_eq!(*link.received.lock(), [3, 4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn second_rule_for_a_message_hits_the_next_one() {
+    let (link, _) = Link::with(rule(PAYMENT, Action::Drop, Some(1)));
+    link.interceptor.add(rule(PAYMENT, Action::Duplicate, Some(1)));
+    assert_eq!([link.send(1).await, link.send(2).await, link.send(3).await], [None, Some(2), Some(3)]);
+    assert_eq!(*link.received.lock(), [2, 2, 3]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -107,7 +116,7 @@ async fn message_before_the_last_mark_does_not_end_a_wait() {
     let (link, _) = Link::with(rule(PAYMENT, Action::Duplicate, Some(1)));
     let selector = rule(RESPONSE, Action::Drop, None).selector;
     link.send(1).await;
-    assert!(tokio::time::timeout(TIMEOUT, link.interceptor.sent(&selector)).await.is_ok());
+    assert!(tokio::time::timeout(TIMEOUT, link.interceptor.sent(selector)).await.is_ok());
     link.interceptor.mark(7);
-    assert!(tokio::time::timeout(TIMEOUT, link.interceptor.sent(&selector)).await.is_err());
+    assert!(tokio::time::timeout(TIMEOUT, link.interceptor.sent(selector)).await.is_err());
 }

@@ -140,7 +140,8 @@ impl Interpreter<'_> {
 
     async fn check_balance(&self, step: &Step, account: ExternalAccount) -> Verdict {
         let subscriber = self.subscriber(step.name());
-        let first = *subscriber.first_balances.get(&account).expect("validated");
+        let first =
+            *subscriber.first_balances.get(&account).ok_or("the request that opens this account has not ended")?;
         let change = self.bed.external_balance(account, subscriber.msisdn).await? - first;
         verdict(step::amount(step.value("change")) == Some(change), format!("change={change}"))
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use mpss_domain::{BusinessDay, LogTime, Money, Msisdn, ProvinceId};
 
-use crate::interception::{Interceptor, MessageName, RuleId};
+use crate::interception::{Interceptor, RuleId};
 use crate::script::step::{self, Step};
 use crate::script::{Class, Given, PASSWORD_PLACEHOLDER, Script};
 use crate::test_bed::{ExternalAccount, PartnerChange, Sp, SpBehaviour, TestBed};
@@ -87,8 +87,10 @@ struct Interpreter<'a> {
     /// All SMS codes that have been read.
     read_codes: BTreeSet<String>,
     reported: BTreeMap<ProvinceId, books::Unreported>,
-    /// The rules that hold messages until `release`.
-    holds: Vec<(MessageName, RuleId)>,
+    /// The steps that hold messages until `release`, with their rules.
+    holds: Vec<(&'a Step, RuleId)>,
+    /// The rules that hold messages for a time.
+    delays: Vec<RuleId>,
     /// The day of the last `close-day`.
     closed_day: Option<BusinessDay>,
     /// `true` if the last step was a request that was accepted.
@@ -150,6 +152,7 @@ impl<'a> Interpreter<'a> {
             read_codes: BTreeSet::new(),
             reported: BTreeMap::new(),
             holds: Vec::new(),
+            delays: Vec::new(),
             closed_day: None,
             was_accepted: false,
         }
@@ -250,17 +253,8 @@ impl<'a> Interpreter<'a> {
                 let from = if step.keyword() == "at" { self.start } else { now };
                 bed.wait_until((from + time).max(now)).await
             }
-            "cut" | "crash" | "pause" => bed.inject(step.fault().expect("validated"), step.duration("for")).await,
-            "outage" => {
-                self.start_outage(step);
-                Ok(())
-            }
-            "heal" => {
-                // The nodes are back before the held messages arrive.
-                bed.heal().await?;
-                self.interceptor.end_begun().await;
-                Ok(())
-            }
+            "cut" | "crash" | "pause" | "outage" => self.start_fault(step).await,
+            "heal" => self.heal(step).await,
             other => unreachable!("{other} does not control the test bed"),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use futures::future::{Either, select, select_all};
+use futures::future::{Either, select};
 use mpss_client::endpoints;
 use mpss_domain::LogTime;
 use mpss_domain::accounting::days::DayStatus;
@@ -21,13 +21,17 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Returns the messages named `name` between the provinces that `step` gives.
 fn selector(step: &Step, name: MessageName) -> Selector {
-    Selector::Named { name, from: step.province("from"), to: step.province("to") }
+    Selector { name, from: step.province("from"), to: step.province("to") }
 }
 
 /// Describes a step that has waited for a message in vain.
 pub(super) fn never_sent(step: &Step) -> String {
     let skipped = step.count("skip").map(|count| format!(" after the {count} that it skips")).unwrap_or_default();
-    format!("no {} was sent{skipped}", step.get("at").unwrap_or(step.name()))
+    let name = step.get("at").unwrap_or(step.name());
+    match step.count("times") {
+        Some(times @ 2..) => format!("{name} was sent fewer than {times} times{skipped}"),
+        _ => format!("no {name} was sent{skipped}"),
+    }
 }
 
 impl<'a> Interpreter<'a> {
@@ -59,49 +63,46 @@ impl<'a> Interpreter<'a> {
     /// Adds the rule of a step that waits for a message. The result says whether its fault has begun.
     pub(super) fn arm(&mut self, step: &'a Step) -> oneshot::Receiver<Result<(), String>> {
         let name = step.awaited_message().expect("the step has a message");
-        let fault = step.fault();
+        let lasts = step.duration("for");
         let action = match step.keyword() {
+            "hold" => Action::Hold,
             "drop" => Action::Drop,
             "duplicate" if step.get("copy").is_some() => Action::DuplicateLate,
             "duplicate" => Action::Duplicate,
-            // A fault with `at=` begins while its message waits.
-            _ => Action::Hold,
+            _ => Action::Trigger,
         };
-        let is_triggered = step.get("at").is_some();
-        let hits_all = !is_triggered && (action == Action::Hold || step.get("for").is_some());
+        let hits_all = action == Action::Hold || (action == Action::Drop && lasts.is_some());
+        let times = step.count("times");
         let id = self.interceptor.add(Rule {
             selector: selector(step, name),
             action,
             skip: step.count("skip").unwrap_or(0),
-            times: step.count("times").or((!hits_all).then_some(1)),
-            text: (!is_triggered).then(|| step.text.clone()),
+            times: times.or((!hits_all).then_some(1)),
+            text: step.text.clone(),
         });
-        if !is_triggered && matches!(action, Action::Hold | Action::DuplicateLate) {
-            self.holds.push((name, id));
+        match (action, lasts) {
+            (Action::Hold, Some(_)) => self.delays.push(id),
+            (Action::Hold | Action::DuplicateLate, None) => self.holds.push((step, id)),
+            _ => {}
         }
         let this = self.clone();
         self.background.spawn(async move {
-            if !this.interceptor.begun(id).await {
+            if !this.interceptor.has_hit(id, 1).await {
                 return Err(never_sent(step));
             }
-            if !is_triggered {
-                this.end_after(id, step.duration("for"));
-                return Ok(());
+            if action == Action::Trigger {
+                let started = this.start_fault(step).await;
+                this.end_after(id, Duration::ZERO);
+                return started;
             }
-            let started = match fault {
-                Some(fault) => this.bed.inject(fault, step.duration("for")).await,
-                None => {
-                    this.start_outage(step);
-                    Ok(())
-                }
-            };
-            this.end_after(id, Some(Duration::ZERO));
-            started
+            if let Some(lasts) = lasts {
+                this.end_after(id, lasts);
+            }
+            if this.interceptor.has_hit(id, times.unwrap_or(1)).await { Ok(()) } else { Err(never_sent(step)) }
         })
     }
 
-    fn end_after(&self, id: RuleId, lasts: Option<Duration>) {
-        let Some(lasts) = lasts else { return };
+    fn end_after(&self, id: RuleId, lasts: Duration) {
         let due = self.bed.clock().sleep(lasts);
         let interceptor = self.interceptor.clone();
         drop(self.background.spawn(async move {
@@ -110,8 +111,12 @@ impl<'a> Interpreter<'a> {
         }));
     }
 
-    /// Drops every request to the partner that an `outage` step names.
-    pub(super) fn start_outage(&self, step: &Step) {
+    /// Starts the fault of a `cut`, `crash`, `pause` or `outage` step.
+    pub(super) async fn start_fault(&self, step: &Step) -> Result<(), String> {
+        let lasts = step.duration("for");
+        if let Some(fault) = step.fault() {
+            return self.bed.inject(fault, lasts).await;
+        }
         let partner = match step.name() {
             "bank" => Party::Bank,
             "ismp" => Party::Ismp,
@@ -119,32 +124,49 @@ impl<'a> Interpreter<'a> {
             "smsc" => Party::Smsc,
             _ => Party::Upp,
         };
-        let text = Some(format!("outage {}", step.name()));
-        let rule = Rule { selector: Selector::To(partner), action: Action::Drop, skip: 0, times: None, text };
-        self.end_after(self.interceptor.add(rule), step.duration("for"));
+        let id = self.interceptor.begin_outage(partner, format!("outage {}", step.name()));
+        if let Some(due) = lasts.map(|lasts| self.bed.clock().sleep(lasts)) {
+            let interceptor = self.interceptor.clone();
+            drop(self.background.spawn(async move {
+                due.await;
+                interceptor.end_outages(Some(id));
+            }));
+        }
+        Ok(())
     }
 
-    /// Waits until a message is held, releases all such messages, and waits until their receivers have handled them.
+    /// Ends the faults that have begun. The nodes are back before the held messages arrive.
+    pub(super) async fn heal(&self, step: &Step) -> Result<(), String> {
+        self.bed.heal().await?;
+        let released = self.within(self.timeout_of(step), self.interceptor.end_begun(&self.delays)).await;
+        released.ok_or_else(|| "a released message has got no response".to_owned())
+    }
+
+    /// Waits until the messages are held, releases them, and waits until their receivers have responded.
     pub(super) async fn release(&mut self, step: &Step) -> Verdict {
-        let name: MessageName = step.name().parse().expect("validated");
-        let ids: Vec<RuleId> = self.holds.extract_if(.., |(held, _)| *held == name).map(|(_, id)| id).collect();
-        let mut waits: Vec<BoxFuture<'_, bool>> = Vec::new();
-        for id in &ids {
-            waits.push(Box::pin(self.interceptor.begun(*id)));
+        let name = step.name();
+        let timeout = self.timeout_of(step);
+        let mut ids = Vec::new();
+        for (hold, id) in Vec::from_iter(self.holds.extract_if(.., |(hold, _)| hold.name() == name)) {
+            if self.within(timeout, self.interceptor.has_hit(id, hold.count("times").unwrap_or(1))).await != Some(true)
+            {
+                return Err(never_sent(hold));
+            }
+            ids.push(id);
         }
-        if self.within(self.timeout_of(step), select_all(waits)).await.is_none() {
-            return Err(never_sent(step));
-        }
-        match self.interceptor.end(&ids).await {
-            0 => Err(format!("no {name} is held any more: its sender has crashed, or the hold has ended")),
-            count => Ok(format!("{count} released")),
+        match self.within(timeout, self.interceptor.end(&ids)).await {
+            None => Err(format!("the released {name} has got no response; is its sender paused?")),
+            Some(0) => Err(format!(
+                "no {name} has arrived: its sender has crashed, its receiver is unreachable, or heal has released it"
+            )),
+            Some(count) => Ok(format!("{count} arrived")),
         }
     }
 
     /// Waits until a message has been sent since the last request began.
     pub(super) async fn await_message(&self, step: &Step) -> Verdict {
         let selector = selector(step, step.name().parse().expect("validated"));
-        let sent = self.within(self.timeout_of(step), self.interceptor.sent(&selector)).await;
+        let sent = self.within(self.timeout_of(step), self.interceptor.sent(selector)).await;
         sent.map(|()| "sent".to_owned()).ok_or_else(|| never_sent(step))
     }
 

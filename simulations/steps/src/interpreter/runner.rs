@@ -105,7 +105,7 @@ impl<'a> Runner<'a> {
             bed.settle().await;
             self.interpreter.report_books(&mut self.cases[index]).await;
         }
-        let (named_messages, mut faults) = interceptor.finish().await;
+        let (named_messages, mut faults) = interceptor.finish();
         faults.extend(bed.faults());
         faults.sort_by_key(|fault| fault.from_ms);
         let mut cases = self.cases;
@@ -200,20 +200,27 @@ impl<'a> Runner<'a> {
     }
 
     /// Fails a fault that has not met its message, because the script has then not tested what it states. Afterwards
-    /// releases all messages.
+    /// lets the delays run out, and releases all messages.
     async fn end_background_work(&mut self) {
         for (step, begun) in std::mem::take(&mut self.armed) {
             let timeout = if self.has_failed { Duration::ZERO } else { self.interpreter.bed.timing().step_timeout };
             let result = self.interpreter.within(timeout, begun).await.and_then(Result::ok);
             let Err(reason) = result.unwrap_or_else(|| Err(super::races::never_sent(step))) else { continue };
             // After another failure, the message may just not have been due yet.
-            let status = if self.has_failed { StepStatus::Passed } else { StepStatus::Failed };
+            let status = if self.has_failed { StepStatus::Skipped } else { StepStatus::Failed };
             self.has_failed = true;
             let row = self.row(step);
             row.status = status;
             row.actual = reason;
         }
-        self.interpreter.interceptor.end_all().await;
+        let Interpreter { bed, interceptor, delays, .. } = &self.interpreter;
+        if !self.has_failed && !bed.is_interrupted() {
+            for id in delays {
+                interceptor.ended(*id).await;
+            }
+        }
+        // A paused sender keeps its messages until the test bed resumes it.
+        self.interpreter.within(bed.timing().step_timeout, interceptor.end_all()).await;
         self.join().await;
     }
 }

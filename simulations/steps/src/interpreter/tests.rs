@@ -225,6 +225,26 @@ async fn fault_that_meets_no_message_fails() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn fault_that_hits_fewer_messages_than_stated_fails() {
+    let (result, _) = run_steps("duplicate request times=2\nfreeze alice", vec![(200, Value::Null); 2]).await;
+    assert_eq!(result.failed_step().map(|step| step.actual.as_str()), Some("request was sent fewer than 2 times"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn delay_runs_out_after_heal_and_the_last_step() {
+    let steps = "hold request for=1m\nfreeze alice within=1s -> unknown\nheal";
+    let (result, _) = run_steps(steps, vec![(200, Value::Null)]).await;
+    assert!(result.has_passed(), "{result:#?}");
+    assert_eq!(result.faults[0].to_ms, Some(result.faults[0].from_ms + 60_000));
+}
+
+#[tokio::test(start_paused = true)]
+async fn release_fails_if_the_receiver_does_not_respond() {
+    let (result, _) = run_steps("hold request\nfreeze alice within=1s -> unknown\nrelease request", Vec::new()).await;
+    assert!(result.failed_step().is_some_and(|step| step.actual.starts_with("no request has arrived")), "{result:#?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn either_holds_only_if_all_assertions_of_one_outcome_do() {
     let steps =
         "either within=0s\naccount alice balance=1.00\naccount alice held=0.00\nor\naccount alice balance=2.00\nend";

@@ -74,6 +74,14 @@ pub(super) fn place(block: &mut Option<Block>, step: Step, defined: Option<Strin
             if let Some(other) = requests.iter().find(shares_product) {
                 return Err(format!("its order cannot be told from that of line {}; use two products", other.line));
             }
+            let is_elsewhere = |other: &&Step| {
+                [keyword, other.keyword()] == ["order"; 2]
+                    && other.get("buyer") == step.get("buyer")
+                    && other.get("in") != step.get("in")
+            };
+            if let Some(other) = requests.iter().find(is_elsewhere) {
+                return Err(format!("a phone is in one province at a time; use the same in= as line {}", other.line));
+            }
             requests.push(step.clone());
             pending.extend(defined);
             Ok(Some(step))

@@ -84,6 +84,7 @@ pub struct Script {
     pub(crate) title: Title,
     pub(crate) cases: Vec<Case>,
     provinces: Vec<ProvinceId>,
+    replicas: u64,
 }
 
 /// The keys of a scenario file that concern its steps.
@@ -101,6 +102,7 @@ struct ScenarioFile {
 struct TopologyTable {
     provinces: Option<Vec<String>>,
     replicas: Option<u64>,
+    upp_accounts: Option<Spanned<Vec<String>>>,
 }
 
 /// Returns the number of the line of a scenario file on which the text of `steps` starts; 1 if it has no steps.
@@ -135,7 +137,13 @@ impl Script {
         }
         let mut cases = parser.cases;
         cases.retain(|case| !case.steps.is_empty());
-        Ok(Self { name: String::new(), title: Title::default(), cases, provinces: topology.provinces.clone() })
+        Ok(Self {
+            name: String::new(),
+            title: Title::default(),
+            cases,
+            provinces: topology.provinces.clone(),
+            replicas: topology.replicas,
+        })
     }
 
     /// Parses the steps of a scenario file, which must have a step and list `topology.provinces`. The description
@@ -149,6 +157,10 @@ impl Script {
             mistake(line_at(file, error.span().map_or(0, |span| span.start)), error.message().to_owned())
         })?;
         let table = scenario.topology.unwrap_or_default();
+        if let Some(codes) = table.upp_accounts.filter(|codes| !codes.get_ref().is_empty()) {
+            let reason = "topology.upp_accounts needs mpss-sim; on real nodes, use the steps upp-open and migrate";
+            return Err(mistake(line_at(file, codes.span().start), reason.to_owned()));
+        }
         let mut provinces = vec![ProvinceId::NATIONAL];
         for code in table.provinces.ok_or_else(|| mistake(1, "topology.provinces is missing".to_owned()))? {
             let province = code.parse::<ProvinceId>();
@@ -184,6 +196,12 @@ impl Script {
     #[must_use]
     pub fn provinces(&self) -> &[ProvinceId] {
         &self.provinces
+    }
+
+    /// Returns the number of replicas in each province of its topology.
+    #[must_use]
+    pub const fn replicas(&self) -> u64 {
+        self.replicas
     }
 
     /// Returns the provinces in which it needs an SP behind the ISAG.

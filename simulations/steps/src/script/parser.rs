@@ -379,10 +379,12 @@ impl<'a> Parser<'a> {
             ("duplicate", Some(message)) if message.is_response => {
                 format!("only a request can be duplicated; write duplicate {}", message.kind.name())
             }
-            ("release", Some(_)) if !self.held.remove(name) => format!("no earlier step holds {name}; add hold {name}"),
+            ("release", Some(_)) if !self.held.remove(name) => {
+                format!("no earlier step holds {name}; add hold {name}, without for=")
+            }
             ("see-day", _) if !self.has_closed_day => "see-day needs an earlier close-day".to_owned(),
             (_, Some(message)) => {
-                if step.keyword() == "hold" || step.get("copy").is_some() {
+                if (step.keyword() == "hold" && step.get("for").is_none()) || step.get("copy").is_some() {
                     self.held.insert(name.to_owned());
                 }
                 if step.get("to").is_some() && !message.kind.is_to_province() {

@@ -88,6 +88,10 @@ fn mistake_in_a_block_is_reported_at_its_line() {
         ("together\nreverse o1\nend accepted=one", "line 7: accepted=one: write a whole number"),
         ("either\nsee-order o1 status=paid\nend", "line 7: either needs two or more outcomes"),
         ("either\nreverse o1\nsee-cdrs o1\nor\nsee-cdrs o1\nend", "line 6: an outcome consists of assertions"),
+        (
+            "together\norder a buyer=alice product=tea\norder b buyer=alice product=tea in=51\nend",
+            "line 7: a phone is in",
+        ),
         (charge, "line 9: its order cannot be told from that of line 8"),
     ] {
         let mistakes = parse(steps).expect_err(steps).to_string();

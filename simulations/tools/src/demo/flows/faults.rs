@@ -1,7 +1,7 @@
 //! The faults that the steps of a scenario inject into real nodes.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mpss_domain::ProvinceId;
 use mpss_harness::launcher::{Cluster, Node};
@@ -9,6 +9,11 @@ use mpss_runtime::Clock;
 use mpss_steps::{Fault, FaultPeriod, Mistake, Mistakes, NodeTarget, Script};
 use parking_lot::Mutex;
 
+/// Number of nodes in each province.
+pub(super) const REPLICAS: u64 = 3;
+/// Timeout for the node of a fault to be running, or to be elected.
+const TARGET_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
 const NO_PAUSE: &str = "the demo cannot pause a node; use crash, or run the scenario with mpss-sim";
 
 /// The component that a fault has stopped.
@@ -31,8 +36,14 @@ impl Faults {
     }
 
     /// Starts a fault, which ends after `lasts` or at [`Faults::end_all`].
-    pub(super) fn start(&self, fault: Fault, lasts: Option<Duration>) -> Result<(), String> {
-        let (text, target) = self.target_of(fault)?;
+    pub(super) async fn start(&self, fault: Fault, lasts: Option<Duration>) -> Result<(), String> {
+        let deadline = Instant::now() + TARGET_TIMEOUT;
+        let (text, target) = loop {
+            match self.target_of(fault) {
+                Err(_) if Instant::now() < deadline => tokio::time::sleep(POLL_INTERVAL).await,
+                result => break result?,
+            }
+        };
         match &target {
             Target::Province(province) => self.cluster.taps.cut_off.lock().extend([*province]),
             Target::Node(node) => node.kill(),
@@ -74,7 +85,13 @@ impl Faults {
             target.clone()
         };
         match target {
-            Target::Province(province) => self.cluster.taps.cut_off.lock().retain(|other| *other != province),
+            Target::Province(province) => {
+                let started = self.started.lock();
+                let mut open = started.iter().filter(|(period, _)| period.to_ms.is_none());
+                if !open.any(|(_, other)| matches!(other, Target::Province(other) if *other == province)) {
+                    self.cluster.taps.cut_off.lock().remove(&province);
+                }
+            }
             Target::Node(node) => {
                 if let Err(failure) = Box::pin(self.cluster.start_node(&node)).await {
                     self.started.lock()[index].0.to_ms = None;
@@ -91,7 +108,9 @@ impl Faults {
             Fault::Crash(target) => {
                 let node = self.cluster.nodes().into_iter().find(|node| match target {
                     NodeTarget::Leader(province) => node.province_id() == province && node.leads(),
-                    NodeTarget::Replica(province, number) => node.province_id() == province && node.number == number,
+                    NodeTarget::Replica(province, number) => {
+                        (node.province_id(), node.number) == (province, number) && node.context().is_some()
+                    }
                 });
                 let node = node.ok_or_else(|| format!("no node is {target} now"))?;
                 Ok((format!("crash {}", node.name()), Target::Node(node)))
@@ -107,7 +126,14 @@ impl Faults {
 
 /// Checks that real nodes can have all faults of `script`.
 pub(super) fn check(script: Script) -> Result<Script, Mistakes> {
-    let pauses = script.node_faults().filter(|(_, fault)| matches!(fault, Fault::Pause(_)));
-    let mistakes: Vec<Mistake> = pauses.map(|(line, _)| Mistake { line, reason: NO_PAUSE.to_owned() }).collect();
+    let mistake = |(line, fault)| match fault {
+        Fault::Pause(_) => Some(Mistake { line, reason: NO_PAUSE.to_owned() }),
+        Fault::Crash(_) if script.replicas() != REPLICAS => Some(Mistake {
+            line,
+            reason: format!("the demo has {REPLICAS} nodes in a province; remove topology.replicas"),
+        }),
+        Fault::Crash(_) | Fault::Cut(_) => None,
+    };
+    let mistakes: Vec<Mistake> = script.node_faults().filter_map(mistake).collect();
     if mistakes.is_empty() { Ok(script) } else { Err(Mistakes(mistakes)) }
 }

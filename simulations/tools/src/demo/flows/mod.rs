@@ -19,12 +19,11 @@ mod faults;
 mod nation;
 mod test_bed;
 
+use faults::REPLICAS;
 pub(super) use nation::FlowNation;
 pub(crate) use nation::differences;
 pub(crate) use test_bed::{recorded_messages, sp_behaviour};
 
-/// Number of nodes in each province.
-const REPLICAS: u64 = 3;
 /// Timeout for the replicas to agree after the last flow.
 const LEDGERS_TIMEOUT: Duration = Duration::from_secs(20);
 

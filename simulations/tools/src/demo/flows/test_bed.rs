@@ -233,7 +233,7 @@ impl TestBed for DemoTestBed<'_> {
     }
 
     fn inject(&self, fault: Fault, lasts: Option<Duration>) -> BoxFuture<'_, Result<(), String>> {
-        Box::pin(ready(self.faults.start(fault, lasts)))
+        Box::pin(self.faults.start(fault, lasts))
     }
 
     fn heal(&self) -> BoxFuture<'_, Result<(), String>> {
