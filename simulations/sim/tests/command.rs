@@ -236,7 +236,7 @@ fn scenarios_in_the_documents_pass() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("example.toml").display().to_string();
     let documents =
-        [include_str!("../../../docs/how-to/simulating.md"), include_str!("../../../docs/reference/steps.md")];
+        [include_str!("../../../docs/reference/simulator.md"), include_str!("../../../docs/reference/steps.md")];
     let blocks = documents.into_iter().flat_map(|document| document.split("```toml\n").skip(1));
     let examples: Vec<&str> =
         blocks.filter_map(|block| block.split("```").next()).filter(|block| block.starts_with("name = ")).collect();

@@ -43,9 +43,9 @@ RUN_BY = {
 NOT_RUN = {
     "README.md": "cargo commands, which the steps of .ci/run execute",
     "deploy/README.md": "a release build takes an hour; conftest.py runs deploy/build with the binary under test",
-    "docs/how-to/simulating.md": "sweeps of up to 1000 seeds; simulations/sim/tests/command.rs has short runs, and runs the scenarios of the guide",
+    "docs/reference/simulator.md": "sweeps of up to 1000 seeds; simulations/sim/tests/command.rs has short runs, and runs the scenarios of the guide",
     "docs/how-to/testing.md": "commands that build and run the tests, and requests to simulators with made-up ids and keys",
-    "docs/tutorials/flows.md": "one cargo command; tests/tests/system/demo.rs runs mpss with the same arguments",
+    "docs/tutorials/tester.md": "one cargo command; tests/tests/system/demo.rs runs mpss with the same arguments",
 }
 BUYER, VISITOR = "18922000001", "18922000002"
 

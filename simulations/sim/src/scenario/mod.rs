@@ -1,4 +1,4 @@
-//! Simulation scenarios: topology, workload and faults. A scenario is a TOML file (see `docs/how-to/simulating.md`); omitted
+//! Simulation scenarios: topology, workload and faults. A scenario is a TOML file (see `docs/reference/simulator.md`); omitted
 //! keys have default values.
 
 use std::collections::BTreeSet;

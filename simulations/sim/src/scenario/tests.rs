@@ -149,7 +149,7 @@ fn faults_during_steps_hit_requests_of_cases_and_survive_in_an_explicit_list() {
 #[test]
 #[allow(clippy::disallowed_methods, reason = "the document is a file")]
 fn document_lists_every_fault_and_flow_with_its_defaults() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/how-to/simulating.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/simulator.md");
     let document = std::fs::read_to_string(path).expect("the document");
     let range = |[low, high]: [u64; 2]| if low == high { low.to_string() } else { format!("{low} to {high}") };
     let faults = FaultKind::ALL.iter().map(|kind| {
@@ -163,5 +163,5 @@ fn document_lists_every_fault_and_flow_with_its_defaults() {
     });
     let weights = Flow::ALL.iter().map(|flow| format!("`{}` {}", flow.name(), FlowWeights::default().weight(*flow)));
     let missing: Vec<_> = faults.chain(weights).filter(|line| !document.contains(line)).collect();
-    assert!(missing.is_empty(), "docs/how-to/simulating.md lacks:\n{}", missing.join("\n"));
+    assert!(missing.is_empty(), "docs/reference/simulator.md lacks:\n{}", missing.join("\n"));
 }
