@@ -235,12 +235,15 @@ fn exploration_writes_a_double_debit_as_a_minimal_scenario() {
 fn scenarios_in_the_documents_pass() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("example.toml").display().to_string();
-    let documents =
-        [include_str!("../../../docs/reference/simulator.md"), include_str!("../../../docs/reference/steps.md")];
+    let documents = [
+        include_str!("../../../docs/tutorials/tester.md"),
+        include_str!("../../../docs/reference/simulator.md"),
+        include_str!("../../../docs/reference/steps.md"),
+    ];
     let blocks = documents.into_iter().flat_map(|document| document.split("```toml\n").skip(1));
     let examples: Vec<&str> =
         blocks.filter_map(|block| block.split("```").next()).filter(|block| block.starts_with("name = ")).collect();
-    assert_eq!(examples.len(), 4);
+    assert_eq!(examples.len(), 6);
     for example in examples {
         std::fs::write(&path, example).expect("written");
         // Shortens a random workload. Steps run to their end regardless.

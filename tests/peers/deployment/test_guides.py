@@ -45,7 +45,7 @@ NOT_RUN = {
     "deploy/README.md": "a release build takes an hour; conftest.py runs deploy/build with the binary under test",
     "docs/reference/simulator.md": "sweeps of up to 1000 seeds; simulations/sim/tests/command.rs has short runs, and runs the scenarios of the guide",
     "docs/how-to/testing.md": "commands that build and run the tests, and requests to simulators with made-up ids and keys",
-    "docs/tutorials/tester.md": "one cargo command; tests/tests/system/demo.rs runs mpss with the same arguments",
+    "docs/tutorials/tester.md": "long sweeps; simulations/sim/tests/command.rs runs its scenarios, tests/tests/system/demo.rs the demo, and ../test_accept.py mpss accept",
 }
 BUYER, VISITOR = "18922000001", "18922000002"
 

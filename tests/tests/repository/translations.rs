@@ -4,7 +4,8 @@
 use crate::architecture::root;
 
 /// Each original and its translation.
-const TRANSLATIONS: [(&str, &str); 6] = [
+const TRANSLATIONS: [(&str, &str); 7] = [
+    ("docs/tutorials/tester.md", "docs/zh/tester.md"),
     ("docs/how-to/national-platform.md", "docs/zh/national-platform.md"),
     ("README.md", "README.zh-CN.md"),
     ("docs/tutorials/quick-start.md", "docs/zh/quick-start.md"),
