@@ -354,6 +354,8 @@ mod tests {
         let used = number(1, "44", &[(WALLET, "closed", 0), ("communication", "closed", 0)]);
         let borrowed = number(2, "44", &[(WALLET, "active", 5)]);
         assert_eq!(assigned("6.1.1", &[borrowed.clone(), used.clone()]).1, [1, 2]);
+        let also_used = Number { msisdn: borrowed.msisdn, ..used.clone() };
+        assert_eq!(assigned("6.1.1", &[used.clone(), also_used]).1, [1]);
         for only in [used, borrowed] {
             let (script, numbers) = assigned("6.1.1", &[only]);
             assert_eq!((skipped(&script), numbers.len()), (vec!["open"], 1));
