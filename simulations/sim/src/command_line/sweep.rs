@@ -13,6 +13,9 @@ use crate::scenario::{FaultKind, Scenario, swarm};
 use crate::tally::{ATTACK_PREFIX, MONTH_PREFIX, SERVICE_PREFIX};
 use crate::world::clock::BEGIN_MS;
 
+/// Maximum number of missed coverage items that a swarm lists without requiring them.
+const OPTIONAL_ITEMS_MAX: usize = 20;
+
 /// Returns the coverage items and the scenario's kinds of faults that never occurred.
 fn missed(summary: &SweepSummary, scenario: &Scenario, is_swarm: bool) -> Vec<String> {
     // The coverage items need the random workload.
@@ -70,7 +73,7 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     // A sweep that stopped early is not expected to reach its coverage.
     let is_complete = failed.is_none() || args.keep_going;
     let missed = if is_complete { missed(&summary, &scenario, args.scenario_options.is_swarm()) } else { Vec::new() };
-    let (required, optional): (Vec<_>, Vec<_>) = missed.into_iter().partition(|item| match args.require.as_str() {
+    let (required, mut optional): (Vec<_>, Vec<_>) = missed.into_iter().partition(|item| match args.require.as_str() {
         "all" => true,
         "money" => item.starts_with(MONEY_PREFIX),
         "attacks" => item.starts_with(ATTACK_PREFIX),
@@ -103,6 +106,10 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     }
     if args.scenario_options.is_swarm() {
         ending = ending.omitting_all("reached without moving money", Reach(&summary.counts).without_effect());
+        // A few seeds miss most of what a swarm can reach.
+        if optional.len() > OPTIONAL_ITEMS_MAX {
+            optional = vec![format!("{} situations, commands and faults; --require all lists them", optional.len())];
+        }
     }
     Ok(ending.omitting_all("required, and not covered", required).omitting_all("not covered", optional).print())
 }
