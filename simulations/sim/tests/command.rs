@@ -28,8 +28,8 @@ fn run_writes_record_and_report() {
     let xml = file("junit.xml");
     passes(&[
         "run",
-        "leader-deaths",
-        "--seconds=20",
+        "--with=one-day,crash",
+        "--replicas=3",
         "--seed=3",
         "--record",
         &record,
@@ -40,7 +40,7 @@ fn run_writes_record_and_report() {
     ]);
     assert!(std::fs::read_to_string(&xml).expect("the XML was written").contains("tests=\"1\" failures=\"0\""));
     let page = std::fs::read_to_string(page).expect("the page was written");
-    assert!(page.contains("<svg") && page.contains("leader-deaths"));
+    assert!(page.contains("<svg") && page.contains("swarm"));
     let reported = passes(&["explain", &record]);
     assert!(reported.contains("crash"), "{reported}");
     let record: serde_json::Value =
@@ -84,6 +84,15 @@ fn sweep_without_required_coverage_exits_2() {
 }
 
 #[test]
+fn printed_scenario_of_a_seed_gives_the_same_trace() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("drawn.toml").display().to_string();
+    std::fs::write(&file, passes(&["scenarios", "swarm", "--seed=28"])).expect("written");
+    let trace = |report: String| report.lines().find(|line| line.starts_with("trace")).expect("a trace").to_owned();
+    assert_eq!(trace(passes(&["run", &file])), trace(passes(&["run", "--seed=28"])));
+}
+
+#[test]
 fn scenario_is_read_from_a_file() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("mine.toml").display().to_string();
@@ -101,7 +110,7 @@ fn scenario_is_read_from_a_file() {
 fn scenarios_faults_and_properties_are_listed() {
     assert!(passes(&["scenarios"]).contains("roaming-partition"));
     assert!(passes(&["scenarios", "roaming-partition"]).contains("province_cut"));
-    assert!(passes(&["scenarios", "products"]).contains("tickets = 420"));
+    assert!(passes(&["scenarios", "swarm", "--with=low-quotas"]).contains("quotas.order_partial_refunds = 1"));
     assert!(passes(&["scenarios"]).contains("\n6.3.3 "));
     assert!(passes(&["scenarios", "6.3.3"]).contains("scope=roaming"));
     assert!(passes(&["faults"]).contains("bit_flip_snapshot"));

@@ -15,7 +15,9 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         "timeout-treated-as-decline" | "unknown-not-reversed" => {
             "swarm --replicas=1 --with=one-day,phone-bill,bank-card,ismp_loses,bank_loses,bank_late"
         }
-        "replacement-card-used" => "swarm --replicas=1 --with=one-day,bank-card,bank_loses,bank_late",
+        "replacement-card-used" => {
+            "swarm --replicas=1 --subscribers=8 --with=one-day,bank-card,bank-top-ups,sp_late,bank_late,disputes"
+        }
         "bet-awarded-twice" | "awarded-bet-reversed" => "swarm --replicas=1 --with=one-day,awards",
         "recharge-credited-before-use" => "swarm --replicas=1 --with=one-day,recharge-cards,recharge_loses",
         "bank-top-up-credited-early" => "swarm --replicas=1 --with=one-day,bank-top-ups,bank_loses",
@@ -31,7 +33,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         "code-pays-twice" => "swarm --replicas=1 --with=one-day,payment-codes",
         "own-clock-trusted" => "swarm --replicas=3 --with=one-day,wrong_clock",
         "incarnations-not-compared" => "swarm --replicas=3 --with=one-day,older_disk,second_copy",
-        "isolated-leader-stays" => "swarm --replicas=3 --with=one-day,deaf_leader",
+        "isolated-leader-stays" => "one-wrong-machine",
         "corrupt-message-accepted" => "swarm --replicas=3 --with=one-day,bit_flip_message",
         "claimed-province-trusted" => "swarm --replicas=1 --with=one-day,lying_province",
         "claimed-replica-trusted" | "non-member-served" => "swarm --replicas=3 --with=one-day,stolen_certificate",
@@ -45,7 +47,7 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         | "day-chosen-by-requester" => "accounting",
         "bank-charge-not-posted" | "payout-instructed-twice" | "small-debit-taken-as-charge" => "month",
         "cold-treated-as-missing" | "cold-request-treated-as-new" | "proof-of-any-page" | "stale-row-recalled" => {
-            "swarm --replicas=1 --with=one-day,old-orders"
+            "cold-rows"
         }
         "journal-checksum-ignored"
         | "journal-damage-ends-file"
@@ -87,10 +89,14 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
 /// one extra run.
 pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
     match mutant {
+        "stale-row-recalled" => Some(17),
         "torn-tail-truncated" => Some(16),
         "limit-outside-apply" => Some(11),
         "lease-read-by-deposed-leader" => Some(22),
         "late-debit-revives" => Some(8),
+        "stock-outside-apply" => Some(5),
+        "replacement-card-used" | "isolated-leader-stays" => Some(4),
+        "proof-of-any-page" | "claimed-province-trusted" => Some(3),
         "debit-at-wrong-province" | "snapshot-omits-requests" | "disk-reserve-ignored" => Some(2),
         _ => None,
     }

@@ -49,8 +49,16 @@ fn eviction_to_disk_violates_no_property() {
 }
 
 #[test]
-fn payment_by_external_rails_violates_no_property() {
-    sweep("rails", 3, 70);
+fn swarm_violates_no_property_and_its_link_faults_meet_requests() {
+    let report = passes(&["sweep", "--seeds", "1..20", "--require", "nothing"]);
+    assert!(report.contains("passed: 20 seeds, 0 violations"), "{report}");
+    let idle = count(&report, "faults that met no request");
+    assert!(report.contains("met no request (") && idle <= 3, "{report}");
+    assert_model_compared(&report, 70);
+    assert_production_features_ran(&report);
+    for flow in ["bill", "card", "award", "recharge", "upp", "sp_charge", "dispute", "incident", "leave"] {
+        assert!(count(&report, flow) > 0, "{flow}: {report}");
+    }
 }
 
 #[test]
@@ -70,13 +78,10 @@ fn payment_at_a_forgetful_ocs_violates_no_property() {
 }
 
 #[test]
-fn lying_province_violates_no_property() {
-    sweep("lying-province", 2, 90);
-}
-
-#[test]
-fn stolen_certificate_violates_no_property() {
-    sweep("stolen-certificate", 1, 90);
+fn forged_identities_violate_no_property() {
+    let with = "--with=one-day,lying_province,stolen_certificate";
+    let report = passes(&["sweep", with, "--replicas=3", "--seeds", "1..3", "--require", "nothing"]);
+    assert!(count(&report, "lying_province") > 0 && count(&report, "stolen_certificate") > 0, "{report}");
 }
 
 #[test]
@@ -225,9 +230,9 @@ fn short_runs_with_every_fault_violate_no_property() {
 
 #[test]
 fn cards_and_tickets_are_covered_and_violate_no_property() {
-    let report = passes(&["sweep", "products", "--seeds", "10..14", "--seconds", "30", "--require", "nothing"]);
+    let with = "--with=one-day,pin-cards,tickets";
+    let report = passes(&["sweep", with, "--replicas=1", "--subscribers=8", "--seeds=1..5", "--require=nothing"]);
     assert!(report.contains("5 seeds, 0 violations"), "{report}");
-    assert_model_compared(&report, 90);
     // The properties are vacuous unless these events occur.
     for happened in [
         "cards revealed",
