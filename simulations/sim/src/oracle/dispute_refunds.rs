@@ -10,6 +10,7 @@ use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::support::disputes::{Dispute, DisputeEvent, DisputeParty, DisputeStatus};
 use mpss_domain::{Money, OrderId, RefundId};
 
+use super::accounting::doubts::in_doubt;
 use super::dispute_progress::{claims, final_states};
 use super::rests::{Rest, Rests};
 use super::{FinalState, Observation, Property};
@@ -59,24 +60,26 @@ impl Movements {
         (total > due).then(|| format!("{} brings the refunds of {} to {total}, but {due} is due", row.id, row.order))
     }
 
-    fn check_ended(&self, row: &Dispute) -> Vec<String> {
+    /// `doubt` is the amount of the payment's calls that are left to reconciliation. The buyer may lack that much.
+    fn check_ended(&self, row: &Dispute, doubt: Money) -> Vec<String> {
         let Self { paid, reversed, charged, .. } = *self;
         let credits_of = |id: RefundId| self.credits.iter().filter(move |(of, _)| *of == id).map(|(_, amount)| *amount);
         let mut violations = Vec::new();
         let returned = self.credits.iter().map(|(_, amount)| *amount).sum::<Money>() + reversed;
-        if returned > paid || returned != charged {
+        if returned > paid || returned > charged || returned + doubt < charged {
             violations.push(format!("{paid} was paid, the buyer got {returned} back, and the SP bears {charged}"));
         }
-        for refund in row.refunds.iter().filter(|refund| credits_of(**refund).count() != 1) {
+        let counts = usize::from(!doubt.is_positive())..=1;
+        for refund in row.refunds.iter().filter(|refund| !counts.contains(&credits_of(**refund).count())) {
             violations.push(format!("{refund} is not credited exactly once"));
         }
         let own: Money = row.refunds.iter().flat_map(|refund| credits_of(*refund)).sum();
-        if own != row.refunded {
+        if own > row.refunded || own + doubt < row.refunded {
             violations.push(format!("it shows refunds of {}, but the buyer got {own}", row.refunded));
         }
         let later = self.requests.iter().filter(|(_, _, index)| *index >= opening_index(row));
         let received = later.flat_map(|(id, ..)| credits_of(*id)).sum::<Money>() + reversed;
-        if received < due(row) {
+        if received + doubt < due(row) {
             violations.push(format!("{} is due, but the buyer got {received} since the opening", due(row)));
         }
         violations.into_iter().map(|what| format!("{} of {}: {what}", row.id, row.order)).collect()
@@ -138,7 +141,9 @@ impl Property for DisputeRefunds {
         let states = final_states(rest.country);
         let mut violations = Vec::new();
         for (_, row) in claims(&states) {
-            violations.extend(self.of(row.order).check_ended(row));
+            let doubts =
+                states.values().map(|state| in_doubt(state, |call| call.subject.payment() == Some(row.payment)));
+            violations.extend(self.of(row.order).check_ended(row, doubts.sum()));
         }
         violations
     }

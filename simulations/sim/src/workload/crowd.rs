@@ -9,7 +9,7 @@ use super::api_session::ApiSession;
 use super::fixtures::Fixtures;
 use super::subscriber::{SubscriberWorkload, WorkloadOptions};
 
-/// Number of days on which the subscribers act. The later days are left to what they have started.
+/// Number of days on which the subscribers take turns. The later days are left to what they have started.
 const DAYS: u32 = 3;
 
 /// Random subscribers who take a fixed number of turns on each day.

@@ -34,8 +34,10 @@ pub(super) const FEATURES: &[Feature] = &[
     flows("bank-top-ups", 20, ANY, &[Flow::BankTopUp]),
     flows("recharge-cards", 20, ANY, &[Flow::Recharge]),
     flows("upp-orders", 20, ANY, &[Flow::Upp]),
-    flows("awards", 25, NO_MONTH, &[Flow::Award]),
-    flows("pin-cards", 12, ANY, &[Flow::Cards]),
+    // The flow changes the policy, whose versions the compliance workload counts.
+    flows("awards", 25, &[OneDay, Midnights, LongCut, CustomerService, Corporate], &[Flow::Award]),
+    // The corporate workload sells the same cards.
+    flows("pin-cards", 12, &[OneDay, Midnights, LongCut, CustomerService, Month, Compliance], &[Flow::Cards]),
     flows("tickets", 12, ANY, &[Flow::Tickets]),
     flows("bills", 12, ANY, &[Flow::Bills]),
     flows("shopping", 12, ANY, &[Flow::Shopping]),
