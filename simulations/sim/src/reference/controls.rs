@@ -2,6 +2,9 @@
 //! recovery, exposure limits and admission control. Other properties check them. The model compares what follows from
 //! them, and reports each as an omission.
 
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
 use mpss_domain::orders::{OrderEvent, ReversalReason};
 use mpss_domain::state::journal::{JournalBody, PostingReason};
 use mpss_domain::{Command, Outcome, Refusal};
@@ -48,7 +51,8 @@ pub(super) const fn is_transient(refusal: Refusal) -> bool {
 }
 
 pub(super) fn is_of_control(refusal: Refusal) -> bool {
-    DECIDED.split_ascii_whitespace().all(|code| code != refusal.code())
+    static CODES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| DECIDED.split_ascii_whitespace().collect());
+    !CODES.contains(refusal.code())
 }
 
 impl Step<'_> {

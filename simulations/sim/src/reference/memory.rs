@@ -36,8 +36,8 @@ pub(super) struct LoadedBatch {
 pub(super) struct Memory {
     /// Whether a restore, an import or the end of a line may have made the other fields wrong.
     pub(super) has_gaps: bool,
-    /// Whether a quarantine may keep timers from firing.
-    pub(super) has_quarantine: bool,
+    /// Whether a quarantine or the grace period after a restore may keep due timers from firing.
+    pub(super) may_park_timers: bool,
     /// `None` once blocks may keep their home for a reason that the model does not know.
     pub(super) plan: Option<PlanHistory>,
     pub(super) cash: CashShares,
@@ -67,7 +67,7 @@ impl Memory {
     }
 
     pub(super) fn with_gaps() -> Self {
-        Self { has_gaps: true, ..Self::default() }
+        Self { has_gaps: true, may_park_timers: true, ..Self::default() }
     }
 
     /// Notes the effects that any command, implemented or not, has on this memory.
@@ -81,7 +81,7 @@ impl Memory {
                 self.has_gaps = true;
                 self.plan = None;
             }
-            Command::Quarantine(_) => self.has_quarantine = true,
+            Command::Quarantine(_) => self.may_park_timers = true,
             Command::ImportPublications(page)
                 if page.publications.iter().any(|one| matches!(one, Publication::BlocklistEntry(..))) =>
             {

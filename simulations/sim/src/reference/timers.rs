@@ -63,13 +63,8 @@ fn deadlines(state: &State, memory: &Memory, end: LogTime) -> BTreeSet<(LogTime,
 /// Describes the earliest deadline if the state has no timer by then.
 pub(super) fn check_earliest(state: &State, memory: &Memory) -> Option<String> {
     let next = state.next_timer().unwrap_or(LogTime(u64::MAX));
-    let (due, timer) = deadlines(state, memory, next).into_iter().next().filter(|_| !may_park_timers(memory))?;
+    let (due, timer) = deadlines(state, memory, next).into_iter().next().filter(|_| !memory.may_park_timers)?;
     (due < next).then(|| format!("{timer:?} is due at {due}, but the first timer at {:?}", state.next_timer()))
-}
-
-/// A quarantine and the grace period after a restore keep due timers from firing.
-const fn may_park_timers(memory: &Memory) -> bool {
-    memory.has_gaps || memory.has_quarantine
 }
 
 impl Step<'_> {
@@ -82,10 +77,14 @@ impl Step<'_> {
         let mut due = deadlines(self.before, self.memory, self.now);
         // One tick fires a limited number of timers.
         let is_cut_short = self.found.state.next_timer().is_some_and(|next| next <= self.now);
-        if !due.is_empty() && (is_cut_short || may_park_timers(self.memory)) {
-            let first_unfired = self.found.state.next_timer().filter(|_| !may_park_timers(self.memory));
+        if !due.is_empty() && (is_cut_short || self.memory.may_park_timers) {
+            let first_unfired = self.found.state.next_timer().filter(|_| !self.memory.may_park_timers);
             let left = deadlines(self.found.state, self.memory, self.now);
+            let count = due.len();
             due.retain(|timer| !left.contains(timer) || first_unfired.is_some_and(|first| timer.0 < first));
+            if due.len() < count {
+                self.omit("timers that a tick has left for later");
+            }
         }
         while let Some((at, timer)) = due.pop_first() {
             self.follow_returns();
