@@ -72,8 +72,8 @@ pub(crate) enum Action {
     DuplicateLate,
 }
 
-/// What a step asks of the interceptor. It applies to the requests that are sent after the step, and to their responses.
-/// Of several rules, the first hits a message, and the others wait for the next.
+/// What a step asks of the interceptor. It applies to the requests that are sent after the step, and to the responses
+/// to those that are sent or released after it. Of several rules, the first hits a message, and the others wait for the next.
 #[derive(Debug, Clone)]
 pub(crate) struct Rule {
     pub(crate) selector: Selector,
@@ -100,8 +100,6 @@ type Ticket = oneshot::Sender<()>;
 #[derive(Debug)]
 struct ActiveRule {
     rule: Rule,
-    /// The number of messages that were sent before the rule.
-    since: usize,
     /// The number of messages that it has selected, including those that it has not hit.
     selected: u32,
     hits: u32,
@@ -146,15 +144,15 @@ impl State {
         self.outages.iter().any(|(down, period)| down == partner && period.to_ms.is_none())
     }
 
-    /// Records a request, or the response to request number `request`, and applies the rules to it.
-    fn send(&mut self, route: &Route, request: Option<usize>) -> Fate {
+    /// Records a request, or the response to request number `request`, and applies the first `rules` to it.
+    fn send(&mut self, route: &Route, request: Option<usize>, rules: usize) -> Fate {
         let Route { kind, from, to } = route.clone();
         let name = MessageName { kind, is_response: request.is_some() };
         let sent_ms = self.now_ms();
         let action = (!name.is_response && self.is_down(&to)).then_some(Action::Drop);
         let mut fate = Fate { number: self.messages.len(), action, ..Fate::default() };
         let request = request.unwrap_or(fate.number);
-        for active in self.rules.iter_mut().filter(|active| !active.has_ended && active.since <= request) {
+        for active in self.rules.iter_mut().take(rules).filter(|active| !active.has_ended) {
             if active.rule.selector.selects(name, &from, &to) {
                 active.apply(&mut fate, sent_ms);
             }
@@ -259,9 +257,8 @@ impl Interceptor {
     /// Adds a rule.
     pub(crate) fn add(&self, rule: Rule) -> RuleId {
         RuleId(self.change(|state| {
-            let since = state.messages.len();
             let held = Vec::new();
-            state.rules.push(ActiveRule { rule, since, selected: 0, hits: 0, period: None, has_ended: false, held });
+            state.rules.push(ActiveRule { rule, selected: 0, hits: 0, period: None, has_ended: false, held });
             state.rules.len() - 1
         }))
     }
@@ -359,11 +356,11 @@ impl Interceptor {
     ) -> Option<Result<R, E>> {
         let deadline = Instant::now() + carriage.timeout;
         let may_hit = self.may_hit(&route);
-        let fate = self.change(|state| state.send(&route, None));
+        let fate = self.change(|state| state.send(&route, None, usize::MAX));
         if !may_hit {
             let result = (carriage.send)().await;
             if result.is_ok() {
-                self.change(|state| state.send(&route, Some(fate.number)));
+                self.change(|state| state.send(&route, Some(fate.number), 0));
             }
             return Some(result);
         }
@@ -389,6 +386,7 @@ impl Interceptor {
         if request.action == Some(Action::Drop) || is_down() {
             return;
         }
+        let rules = self.change(|state| state.rules.len());
         let (result, copy) = match request.action {
             // The client of the bank matches responses by trace number, so it cannot await two with the same.
             Some(Action::Duplicate) if route.to == Party::Bank => {
@@ -400,7 +398,7 @@ impl Interceptor {
         };
         let mut response = Fate::default();
         if result.is_ok() {
-            response = self.change(|state| state.send(&route, Some(request.number)));
+            response = self.change(|state| state.send(&route, Some(request.number), rules));
             confirm(tickets);
         } else {
             drop(tickets);

@@ -104,6 +104,16 @@ async fn outage_executes_no_request_to_its_partner() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn rule_for_responses_hits_that_of_a_request_which_is_released_later() {
+    let (link, held) = Link::with(rule(PAYMENT, Action::Hold, None));
+    link.send(1).await;
+    link.interceptor.add(rule(RESPONSE, Action::Drop, Some(1)));
+    assert_eq!(link.interceptor.end(&[held]).await, 1);
+    assert_eq!(link.send(2).await, Some(2));
+    assert!(link.late.lock().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
 async fn second_rule_for_a_message_hits_the_next_one() {
     let (link, _) = Link::with(rule(PAYMENT, Action::Drop, Some(1)));
     link.interceptor.add(rule(PAYMENT, Action::Duplicate, Some(1)));

@@ -38,6 +38,14 @@ pub(super) fn case_lines(timeline: &Timeline<'_>) -> String {
             Entry::Step(step) if step.status == StepStatus::Given => {
                 lines.push(line("given", &at, &format!("line {}: {} ({})", step.line, step.text, step.actual)));
             }
+            // Of several outcomes, the tester wants to know which it was.
+            Entry::Step(step) if step.status == StepStatus::Passed && step.expected.contains(" or ") => {
+                lines.push(line(
+                    "passed",
+                    &at,
+                    &format!("line {}: {}\n    actual: {}", step.line, step.text, step.actual),
+                ));
+            }
             Entry::Step(step) => lines.push(line("passed", &at, &format!("line {}: {}", step.line, step.text))),
             Entry::Fault { english, .. } => lines.push(line("", &at, english)),
         }
