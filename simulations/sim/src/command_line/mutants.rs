@@ -24,6 +24,8 @@ pub(super) fn scenario_of(mutant: &str) -> &'static str {
         "upp-order-paid-twice" | "late-upp-payment-revives" | "upp-not-notified" => {
             "swarm --replicas=1 --with=one-day,upp-orders,bank-card,bank_late"
         }
+        "debit-at-wrong-province" => "swarm --with=new_plan",
+        "late-debit-revives" => "overtaking",
         "ocs-credit-repeated" => "ocs",
         "stock-outside-apply" | "revealed-card-restocked" => "swarm --replicas=1 --with=one-day,pin-cards",
         "ticket-checked-twice" | "used-ticket-refunded" => "swarm --replicas=1 --with=one-day,tickets",
@@ -93,7 +95,6 @@ pub(super) fn likely_seed(mutant: &str) -> Option<u64> {
         "torn-tail-truncated" => Some(16),
         "limit-outside-apply" => Some(11),
         "lease-read-by-deposed-leader" => Some(22),
-        "late-debit-revives" => Some(8),
         "stock-outside-apply" => Some(5),
         "replacement-card-used" | "isolated-leader-stays" => Some(4),
         "proof-of-any-page" | "claimed-province-trusted" => Some(3),
