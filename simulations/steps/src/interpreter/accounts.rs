@@ -74,7 +74,8 @@ impl Interpreter<'_> {
             let request = endpoints::top_up_in_cash(self.account(step.name(), Some("virtual"))?, step.value("amount"));
             return Ok(self.send(step, home, Caller::Staff, request).await);
         }
-        let (account, password) = (self.account(step.name(), step.get("kind"))?, self.password(step));
+        let account = self.account(step.name(), step.get("kind"))?;
+        let password = self.password(step);
         let request: Request = match step.keyword() {
             "freeze" => {
                 let until = step.duration("for").map(|lasts| self.time_in(lasts));

@@ -121,7 +121,8 @@ async fn open_wallet(group: &Group, channel: &Client, msisdn: &str) -> Result<()
     if response.code() != "sms_code_needed" {
         return Err(Failure::check(format!("opening an account for {msisdn} must need an SMS code: {response}")));
     }
-    let (smsc, path) = ([SMSC_URL.to_owned()], format!("/simulator/sms/{msisdn}"));
+    let smsc = [SMSC_URL.to_owned()];
+    let path = format!("/simulator/sms/{msisdn}");
     let read_code = async || -> Result<String, String> {
         let inbox = group.client.get(&smsc, &path).await?.body.to_string();
         let (_, after) = inbox.rsplit_once("验证码").ok_or("it has not arrived")?;
@@ -142,7 +143,8 @@ pub(super) fn print_access(state: &mut SeedState, printer: &mut Printer) {
         let console = format!("{}/operator", plan.published_url(OPERATOR));
         for (name, roles) in plan.users() {
             let Some(factors) = state.of(plan).users.get(name) else { continue };
-            let (password, key) = (factors.password.as_str(), factors.totp_key());
+            let password = factors.password.as_str();
+            let key = factors.totp_key();
             table.row([plan.name, console.as_str(), name, roles, password, key.as_str()]);
         }
     }
