@@ -38,7 +38,7 @@ impl Step<'_> {
         Ok(Outcome::Refund(id, refund))
     }
 
-    /// Checks what holds for every refund, whoever grants it.
+    /// Checks the rules that apply to every refund, regardless of the command that starts it.
     pub(super) fn check_refundable(&self, id: OrderId, amount: Money) -> Result<(), Refusal> {
         let order = self.known_order(id)?;
         let is_delivered = matches!(order.status, OrderStatus::Delivered | OrderStatus::PartlyRefunded);

@@ -1,4 +1,4 @@
-//! Disputes and incidents about the orders of the random workload, whatever their product and their account.
+//! Disputes and incidents about the orders of the random workload, for all products and kinds of account.
 
 use std::time::Duration;
 
