@@ -284,6 +284,7 @@ fn races_have_the_same_results_as_on_virtual_time() {
 fn payment_that_its_reversal_overtakes_debits_nothing() {
     let (output, ..) = run_flows(&["--flow", &scenario_file("overtaking")]);
     assert!(output.status.success(), "{}", printed(&output));
+    assert!(printed(&output).contains("release payment"), "a file without cases lists its steps");
 }
 
 #[test]

@@ -163,12 +163,18 @@ fn mark(printer: &Printer, has_passed: bool) -> String {
     if has_passed { printer.paint(Paint::Success, "✓") } else { printer.paint(Paint::Error, "✗") }
 }
 
-/// Prints a line for the flow and for each of its cases, and the reason for a failure.
+/// Prints a line for the flow and for each of its cases or else steps, and the reason for a failure.
 pub(crate) fn print_run(printer: &mut Printer, run: &RunResult, took: Duration) {
     let title = pad(&format!("{:<6} {}", run.name, run.title.en), 86);
     let incomplete = printer.paint(Paint::Warning, "!");
     let sign = if run.has_passed() || run.has_failed() { mark(printer, run.has_passed()) } else { incomplete.clone() };
     printer.line(format!("{sign} {title} {:>6} ms", took.as_millis()));
+    if let [only] = &run.cases[..]
+        && only.kind == CaseKind::SetUp
+    {
+        // A file without cases has no titles that would say what has run.
+        return printer.line(report::step_lines(run).trim_end());
+    }
     for case in &run.cases {
         let has_status = |status| case.steps.iter().any(|step| step.status == status);
         let (has_failed, was_skipped) = (has_status(StepStatus::Failed), has_status(StepStatus::Skipped));
