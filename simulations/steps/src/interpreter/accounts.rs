@@ -32,7 +32,7 @@ impl Interpreter<'_> {
         .cast();
         let mut actual = self.send(step, home, Caller::Subscriber(msisdn), request.clone()).await;
         if actual.is_refused(Refusal::SmsCodeNeeded) && !step.expected.contains(&actual.outcome) {
-            let code = self.next_code(step, msisdn, verification_code).await?;
+            let code = self.next_code(step, msisdn, &verification_code).await?;
             self.read_codes.insert(code.clone());
             let request = request.with_field("sms_code", code).with_key(self.key(step, 2));
             actual = self.send(step, home, Caller::Subscriber(msisdn), request).await;
@@ -61,7 +61,7 @@ impl Interpreter<'_> {
 
     pub(super) async fn confirm_card(&mut self, step: &Step) -> Result<Actual, String> {
         let &Subscriber { msisdn, home, .. } = self.subscriber(step.name());
-        let code = self.code_of(step, msisdn, verification_code).await?;
+        let code = self.code_of(step, msisdn, &verification_code).await?;
         let request = endpoints::confirm_binding(&msisdn.to_string(), &as_entered(step, &code), self.password(step));
         let actual = self.send(step, home, Caller::Subscriber(msisdn), request).await;
         self.note_account(step, &actual);

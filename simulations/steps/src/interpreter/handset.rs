@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::{Either, select};
 use mpss_client::Request;
 use mpss_domain::sms::inbound::DEDUPLICATION_MS;
-use mpss_domain::{LogTime, Msisdn, ProvinceId};
+use mpss_domain::{LogTime, Money, Msisdn, ProvinceId};
 use serde_json::{Value, json};
 
 use super::client::Actual;
@@ -23,12 +23,18 @@ const ORDER_ACCEPTED: &str = "订单已受理";
 const CODE_DIGITS: usize = 6;
 
 /// Extracts a code from the text of an SMS.
-pub(super) type CodeReader = fn(&str) -> Option<&str>;
+pub(super) type CodeReader<'a> = &'a (dyn Fn(&str) -> Option<&str> + Sync);
 
 /// Extracts the code that opens an account or confirms a card.
 pub(super) fn verification_code(text: &str) -> Option<&str> {
     let code = text.split_once("验证码")?.1.get(..CODE_DIGITS)?;
     code.bytes().all(|byte| byte.is_ascii_digit()).then_some(code)
+}
+
+/// Returns `true` if one of the numbers in the text of an SMS is `amount`.
+pub(super) fn names_amount(text: &str, amount: Money) -> bool {
+    let amount = amount.to_string();
+    text.split(|letter: char| !letter.is_ascii_digit() && letter != '.').any(|number| number == amount)
 }
 
 /// Returns `code`, or another one if the step has `code=wrong`.
@@ -58,7 +64,7 @@ pub(super) fn find_sms(texts: &[String], part: &str) -> Verdict {
 
 impl Interpreter<'_> {
     /// Waits for an SMS with a code that no step has read, and returns the newest such code.
-    pub(super) async fn next_code(&self, step: &Step, to: Msisdn, reader: CodeReader) -> Result<String, String> {
+    pub(super) async fn next_code(&self, step: &Step, to: Msisdn, reader: CodeReader<'_>) -> Result<String, String> {
         let deadline = self.deadline(step);
         loop {
             let texts = self.bed.received_sms(to).await;
@@ -74,7 +80,7 @@ impl Interpreter<'_> {
     }
 
     /// Returns the code for the order or the card binding that the step names. Later steps get the same code.
-    pub(super) async fn code_of(&mut self, step: &Step, to: Msisdn, reader: CodeReader) -> Result<String, String> {
+    pub(super) async fn code_of(&mut self, step: &Step, to: Msisdn, reader: CodeReader<'_>) -> Result<String, String> {
         if !self.codes.contains_key(step.name()) {
             let code = self.next_code(step, to, reader).await?;
             self.read_codes.insert(code.clone());

@@ -90,7 +90,7 @@ impl Interpreter<'_> {
 
     /// Replies to the confirmation SMS, again and again, and stores its code. Returns only if the SMS cannot be sent.
     async fn reply_by_sms(&self, step: &Step, buyer: &Subscriber, sms_code: &mut Option<String>) -> String {
-        let Ok(code) = self.next_code(step, buyer.msisdn, code_in).await else {
+        let Ok(code) = self.next_code(step, buyer.msisdn, &code_in).await else {
             // The request's own result says more.
             return std::future::pending().await;
         };

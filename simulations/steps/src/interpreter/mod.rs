@@ -59,6 +59,8 @@ struct Object {
     sp: String,
     /// The name of the subscriber who pays an order.
     payer: String,
+    /// The amount of an order for a product.
+    amount: Option<Money>,
 }
 
 /// What the steps so far have learnt. A request inside `together` runs on a copy.
@@ -294,7 +296,9 @@ impl<'a> Interpreter<'a> {
     fn define(&mut self, step: &Step, id: &str, sp: &str) {
         if !id.is_empty() {
             let payer = step.get("buyer").unwrap_or(step.value("payer")).to_owned();
-            let object = Object { id: id.to_owned(), province: province_of(id), sp: sp.to_owned(), payer };
+            let price = self.offers.get(step.value("product")).and_then(|(_, price)| step::amount(price));
+            let amount = step.amount("amount").or_else(|| price?.checked_mul(step.count("quantity").unwrap_or(1)));
+            let object = Object { id: id.to_owned(), province: province_of(id), sp: sp.to_owned(), payer, amount };
             self.objects.insert(step.name().to_owned(), object);
             self.names.insert(id.to_owned(), step.name().to_owned());
         }

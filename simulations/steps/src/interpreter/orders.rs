@@ -8,7 +8,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::client::Actual;
-use super::handset::as_entered;
+use super::handset::{as_entered, names_amount};
 use super::products::REASON;
 use super::{Interpreter, Object, Subscriber, province_of};
 use crate::script::step::{self, Outcome, Step};
@@ -79,11 +79,13 @@ impl Interpreter<'_> {
         OrderResponse::deserialize(&body).map_err(|error| format!("the order is invalid: {error}"))
     }
 
-    /// Enters the code from the SMS that asks the subscriber to confirm an order.
+    /// Enters the code from the SMS that asks the subscriber to confirm an order. The SMS has no order number, so its
+    /// amount tells it from those of the subscriber's other orders.
     pub(super) async fn confirm(&mut self, step: &Step) -> Result<Actual, String> {
         let order = self.object(step.name())?;
         let &Subscriber { msisdn, home, .. } = self.subscriber(&order.payer);
-        let code = self.code_of(step, msisdn, code_in).await?;
+        let is_of_order = |text: &str| order.amount.is_none_or(|amount| names_amount(text, amount));
+        let code = self.code_of(step, msisdn, &|text| code_in(text).filter(|_| is_of_order(text))).await?;
         let decision = if step.get("reply") == Some("no") { "refuse" } else { "agree" };
         let request = endpoints::confirm_order(&msisdn.to_string(), &order.id, &as_entered(step, &code), decision);
         Ok(self.send(step, home, Caller::Subscriber(msisdn), request.cast()).await)
@@ -150,6 +152,7 @@ impl Interpreter<'_> {
             province: ProvinceId::NATIONAL,
             sp: String::new(),
             payer: step.value("payer").to_owned(),
+            amount: None,
         };
         self.objects.entry(step.name().to_owned()).or_insert(new).clone()
     }
