@@ -4,7 +4,7 @@
 //! An entry counts as compared only if the model has taken nothing in it from the state machine. Any other entry is
 //! counted under its first omission.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use mpss_domain::ProvinceId;
 
@@ -14,14 +14,14 @@ use crate::tally::{MODEL_COMPARED, MODEL_SKIPPED_PREFIX, MODEL_UNEXPLAINED_PREFI
 
 pub(super) struct Replay {
     models: BTreeMap<ProvinceId, Reference>,
-    /// The provinces whose log has gone back to an earlier entry.
-    restored: BTreeSet<ProvinceId>,
+    /// The provinces whose log has gone back to an earlier entry, each with the newest entry applied since.
+    restored: BTreeMap<ProvinceId, u64>,
     tally: Tally,
 }
 
 impl Replay {
     pub(super) const fn new(tally: Tally) -> Self {
-        Self { models: BTreeMap::new(), restored: BTreeSet::new(), tally }
+        Self { models: BTreeMap::new(), restored: BTreeMap::new(), tally }
     }
 
     fn count(&self, omission: Option<&str>) {
@@ -47,14 +47,16 @@ impl Property for Replay {
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         // After a restore there are no shadow states, so the models of all provinces start again from a replica's.
         if let Observation::Restored { province } = seen {
-            self.restored.insert(*province);
+            self.restored.insert(*province, 0);
             self.models.clear();
         }
         let &Observation::Applied { province, entry, first, .. } = seen else { return Vec::new() };
-        let is_after_model = self.models.get(&province).is_none_or(|model| entry.index > model.index());
-        let is_next = if self.restored.contains(&province) { is_after_model } else { first };
-        if !is_next {
+        let newest = self.restored.get_mut(&province);
+        if !newest.as_ref().map_or(first, |newest| entry.index > **newest) {
             return Vec::new();
+        }
+        if let Some(newest) = newest {
+            *newest = entry.index;
         }
         if !self.restored.is_empty() && !self.models.contains_key(&province) {
             self.models.insert(province, Reference::resume(entry.state));

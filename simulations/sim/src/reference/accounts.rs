@@ -140,7 +140,7 @@ impl Step<'_> {
         }
         let has_calls = self.before.link(id).is_some_and(|link| link.open_calls > 0);
         require(account.open_orders == 0 && account.held == Money::ZERO && !has_calls, Refusal::OpenOrdersRemain)?;
-        self.follow_charged_back_funds(id)?;
+        self.follow_charged_back_funds()?;
         let agent = request.pay_out_agent.as_ref();
         let cash = if agent.is_some() { self.cash_share(&account) } else { Money::ZERO };
         let rest = account.available - cash;

@@ -10,6 +10,7 @@ use mpss_domain::state::journal::{JournalBody, ManualChange, PostingReason};
 use mpss_domain::{AwardId, Effect, LedgerAccount, Money, Order, OrderId, OrderStatus, Outcome, Refusal};
 
 use super::controls::is_of_control;
+use super::orders::is_final;
 use super::rows::AwardRow;
 use super::step::{Step, require};
 use super::wallet::check_amount;
@@ -40,6 +41,9 @@ impl Step<'_> {
             return require(is_same, Refusal::AwardMismatch).map(|()| Outcome::Award(known.id));
         }
         let bet = self.known_order(order)?;
+        // With eviction, a bet can still be recalled after its retention period.
+        let is_old = is_final(&bet) && bet.timeline.iter().all(|entry| self.is_past_retention(entry.at));
+        require(!is_old || self.before.cold_policy().is_none(), Refusal::OrderNotFound)?;
         require(bet.sp == sp && bet.msisdn == msisdn && self.is_standing_bet(&bet), Refusal::NotABet)?;
         require(!self.is_awarded(order), Refusal::AlreadyAwarded)?;
         self.check_sp_active(sp)?;
@@ -94,9 +98,10 @@ impl Step<'_> {
         is_sum
     }
 
+    /// Only the state's index knows of an award that the model has missed and that is no longer in memory.
     pub(super) fn is_awarded(&self, order: OrderId) -> bool {
-        let mut of_bet = self.before.awards().filter(|award| award.order == order);
-        of_bet.any(|award| !matches!(award.status, AwardStatus::Rejected | AwardStatus::Returned(_)))
+        let remembered = self.memory.awarded_bets.get(&order).copied();
+        remembered.unwrap_or_else(|| self.memory.has_missed_entries && self.before.is_awarded(order))
     }
 
     pub(super) fn decide_award(&mut self, id: AwardId, is_approved: bool) {

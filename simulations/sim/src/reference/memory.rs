@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::base::ids::BatchId;
 use mpss_domain::fulfilment::bills::BillCustomer;
+use mpss_domain::fulfilment::lottery::awards::AwardStatus;
 use mpss_domain::fulfilment::pin_cards::card::CardResult;
 use mpss_domain::nation::Publication;
+use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{BusinessDay, Command, JournalRecord, LogTime, Msisdn, OrderId, PaymentId, ProductId};
 
@@ -36,6 +38,8 @@ pub(super) struct LoadedBatch {
 pub(super) struct Memory {
     /// Whether a restore, an import or the end of a line may have made the other fields wrong.
     pub(super) has_gaps: bool,
+    /// Whether the model has missed log entries. It then has gaps too.
+    pub(super) has_missed_entries: bool,
     /// Whether a quarantine or the grace period after a restore may keep due timers from firing.
     pub(super) may_park_timers: bool,
     /// `None` once blocks may keep their home for a reason that the model does not know.
@@ -51,6 +55,8 @@ pub(super) struct Memory {
     pub(super) hold_deadlines: BTreeMap<PaymentId, LogTime>,
     /// The orders whose hold another province has not been asked to capture.
     pub(super) uncaptured: BTreeSet<OrderId>,
+    /// Whether each bet's newest award stands. An award is evicted and pruned apart from its bet.
+    pub(super) awarded_bets: BTreeMap<OrderId, bool>,
     /// The time of the last award for each lottery that has no draws.
     pub(super) last_awards: BTreeMap<ProductId, LogTime>,
     pub(super) batches: BTreeMap<(ProductId, BatchId), LoadedBatch>,
@@ -67,12 +73,17 @@ impl Memory {
     }
 
     pub(super) fn with_gaps() -> Self {
-        Self { has_gaps: true, may_park_timers: true, ..Self::default() }
+        Self { has_gaps: true, has_missed_entries: true, may_park_timers: true, ..Self::default() }
     }
 
     /// Notes the effects that any command, implemented or not, has on this memory.
     pub(super) fn follow(&mut self, command: &Command, journal: &[JournalRecord]) {
         self.cash.follow(journal);
+        for record in journal {
+            if let JournalBody::SpEventPublished { event: SpEvent::Award { order, status, .. }, .. } = record.body {
+                self.awarded_bets.insert(order, !matches!(status, AwardStatus::Rejected | AwardStatus::Returned(_)));
+            }
+        }
         let changes_accounts =
             || journal.iter().any(|record| matches!(record.body, JournalBody::AccountChanged { .. }));
         match command {

@@ -107,12 +107,6 @@ impl Reference {
         Self { state: state.clone(), memory: Memory::with_gaps(), replies: Replies::default() }
     }
 
-    /// Returns the index of the last entry that the model has seen.
-    #[must_use]
-    pub fn index(&self) -> u64 {
-        self.state.index()
-    }
-
     /// Compares the next log entry, given its real replies and journal and the real state `after` it.
     pub fn compare(
         &mut self,
@@ -182,6 +176,8 @@ impl Reference {
             return;
         }
         if before.cold_policy().is_some() {
+            // The model has followed the copy, and not the real entry.
+            self.memory = Memory::with_gaps();
             result.omissions.push(EVICTED.to_owned());
         } else {
             result

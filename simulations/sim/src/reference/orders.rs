@@ -22,6 +22,11 @@ pub(super) fn happened(order: &Order, event: OrderEvent) -> bool {
     order.timeline.iter().any(|entry| entry.event == event)
 }
 
+pub(super) const fn is_final(order: &Order) -> bool {
+    use OrderStatus::{Declined, Delivered, Expired, PartlyRefunded, Refunded, Reversed};
+    matches!(order.status, Delivered | Declined | Expired | Reversed | PartlyRefunded | Refunded)
+}
+
 pub(super) fn paid_at(order: &Order) -> LogTime {
     order.timeline.iter().find(|entry| entry.event == OrderEvent::Paid).map_or(LogTime(0), |entry| entry.at)
 }

@@ -78,7 +78,7 @@ impl Step<'_> {
         }
         if rail.is_none() {
             require(amount <= account.available, Refusal::InsufficientFunds)?;
-            self.follow_charged_back_funds(account.id)?;
+            self.follow_charged_back_funds()?;
         }
         if amount == Money::ZERO {
             let has_free_order = *self.attempts(account.msisdn, Attempt::FreeOrder) < FREE_ORDERS_MAX;

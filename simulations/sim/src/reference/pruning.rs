@@ -5,8 +5,9 @@
 use mpss_domain::base::ids::IssuedId;
 use mpss_domain::fulfilment::pin_cards::card::CardState;
 use mpss_domain::fulfilment::tickets::Ticket;
-use mpss_domain::{LogTime, Money, Order, OrderStatus, Refusal};
+use mpss_domain::{LogTime, Money, Order, Refusal};
 
+use super::orders::is_final;
 use super::step::{Step, require};
 
 /// Additional retention of payments, for refunds and reversals that are stored and forwarded, in ms.
@@ -64,14 +65,12 @@ impl Step<'_> {
 
     /// Returns `true` if the order is final and old, and has no card to reveal, ticket to use or shipment in transit.
     fn may_be_pruned(&self, order: &Order) -> bool {
-        use OrderStatus::{Declined, Delivered, Expired, PartlyRefunded, Refunded, Reversed};
-        let is_final = matches!(order.status, Delivered | Declined | Expired | Reversed | PartlyRefunded | Refunded);
         let is_old = order.timeline.iter().all(|entry| entry.at < self.prunable_before());
         let cards = self.before.cards_of(order.id).unwrap_or_default();
         let has_cards = cards.iter().any(|card| matches!(card.state, CardState::Sold(_)) && card.expires >= self.today);
         let has_tickets = self.before.tickets_of(order.id).is_some_and(|tickets| tickets.contains(&Ticket::Valid))
             && self.now.ms_since(order.id.issued_at()) <= TICKET_LIFE_MS;
         let is_in_use = has_cards || has_tickets || super::shipping::receipt_due(self.before, order).is_some();
-        is_final && is_old && order.refund_pending == Money::ZERO && !is_in_use
+        is_final(order) && is_old && order.refund_pending == Money::ZERO && !is_in_use
     }
 }

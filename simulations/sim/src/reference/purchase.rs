@@ -15,6 +15,7 @@ use mpss_domain::{
 };
 
 use super::confirmations::Reason;
+use super::orders::is_final;
 use super::payer::Authorization;
 use super::payments::Debit;
 use super::pin_cards::CARDS_PER_ORDER_MAX;
@@ -139,7 +140,7 @@ impl<'a> Step<'a> {
         let mut newest_first = self.before.orders_before(LogTime(u64::MAX));
         let order =
             newest_first.find(|order| order.sp == sp && self.before.reference_of(order.id) == Some(reference))?;
-        (!self.is_past_retention(order.id.issued_at()) || !order.status.is_final()).then_some(order.id)
+        (!self.is_past_retention(order.id.issued_at()) || !is_final(order)).then_some(order.id)
     }
 
     fn place_local(&mut self, purchase: &Purchase, amount: Money, details: OrderDetails) -> Result<OrderId, Refusal> {

@@ -1,6 +1,8 @@
 //! Movements of subscribers' money. Each is one balanced set of postings with a line on the statement.
 
+use mpss_domain::accounting::balancing::Difference;
 use mpss_domain::rails::bank_top_up::BankTopUpStatus;
+use mpss_domain::rails::call::Subject;
 use mpss_domain::rails::recharge::RechargeStatus;
 use mpss_domain::state::journal::{JournalBody, PostingReason, StatementLine};
 use mpss_domain::{Account, AccountId, BusinessDay, LedgerAccount, Money, Msisdn, Refusal};
@@ -110,11 +112,16 @@ impl Step<'_> {
         state.former_owner_of(account.id).is_none() && total <= self.maximums(account).balance
     }
 
-    /// Follows a refusal for lack of funds if the bank may have charged back a top-up of the wallet.
-    pub(super) fn follow_charged_back_funds(&mut self, wallet: AccountId) -> Result<(), Refusal> {
+    /// Follows a refusal for lack of funds while the chargeback of a top-up is unresolved. The top-up may have been
+    /// evicted, or have reached an earlier wallet of the subscriber.
+    pub(super) fn follow_charged_back_funds(&mut self) -> Result<(), Refusal> {
         let state = self.before;
+        let is_unresolved = |row: &Difference| {
+            let subject = row.case.as_ref().map(|case| case.subject);
+            row.item.is_negative() && matches!(subject, Some(Subject::BankTopUp(_) | Subject::Recharge(_)))
+        };
         self.follow_refusal(|found| {
-            found == Refusal::InsufficientFunds && state.bank_top_ups().any(|row| row.account == wallet)
+            found == Refusal::InsufficientFunds && state.differences_after(None).any(is_unresolved)
         })
     }
 }
