@@ -19,6 +19,7 @@ use crate::oracle::work::Work;
 use crate::oracle::{FinalState, SIMULATOR, all_properties, is_idle};
 use crate::record::{FORMAT, Leadership, Province, Record, RunResult, Violation};
 use crate::scenario::{FaultKind, Injection, Scenario, Target, injections};
+use crate::tally::OMITTED_PREFIX;
 use crate::workload::{
     ApiSession, Attackers, CLIENT_HOST, ComplianceWorkload, CorporateWorkload, Crowd, FinanceWorkload, Fixtures, Flow,
     MonthWorkload, ServiceWorkload, SimProduct, WorkloadOptions, accept_losses, create_product, create_subscribers,
@@ -379,11 +380,16 @@ impl Runner {
             }
             clock.sleep(POLL_INTERVAL).await;
         }
-        if !self.country.oracles().is_violated() {
-            self.session.read_log(|reported| {
-                self.country.oracles().check_final(&FinalState { country: &self.country, client_log: reported })
-            });
+        let omit = |what: &str| self.country.tally().count(&format!("{OMITTED_PREFIX}{what}"));
+        if self.country.oracles().has_rolled_back() {
+            omit("after a restore, the properties other than those of replicas, recovery and the reference model");
         }
+        if self.country.oracles().is_violated() {
+            return omit("the final balances, because the run ends at a violation");
+        }
+        self.session.read_log(|reported| {
+            self.country.oracles().check_final(&FinalState { country: &self.country, client_log: reported })
+        });
     }
 
     /// Restarts dead processes, checks their storage reports and records leader changes.

@@ -50,10 +50,10 @@ pub(crate) const SERVICE_PREFIX: &str = "service:";
 /// Counter of the faults of external systems during which no request was sent to that system.
 pub(crate) const IDLE_FAULTS: &str = "faults that met no request";
 
-/// Prefix of the counters of the accepted commands that can move money. The command's name follows.
-pub(crate) const ACCEPTED_PREFIX: &str = "accepted: ";
-/// The same for the log entries in which that command has moved money.
+/// Prefix of the counters of the log entries in which a command has moved money. The command's name follows.
 pub(crate) const MOVED_PREFIX: &str = "moved money: ";
+/// Prefix of the counters of the runs that have left out a check. A description of the check follows.
+pub(crate) const OMITTED_PREFIX: &str = "not compared: ";
 /// Counter of the log entries that the reference model compared.
 pub(crate) const MODEL_COMPARED: &str = "model entries compared";
 /// Prefix of the counters of the log entries that the reference model did not compare. The command or the reason follows.

@@ -48,22 +48,7 @@ fn run_writes_record_and_report() {
     assert!(record["stories"].as_array().is_some_and(|stories| !stories.is_empty()));
     let order = record["stories"][0]["order"].as_str().expect("a story is of an order");
     let (json, html) = (file("sweep.json"), file("sweep.html"));
-    passes(&[
-        "sweep",
-        "calm",
-        "--seeds",
-        "1..2",
-        "--seconds",
-        "5",
-        "--require",
-        "nothing",
-        "--json",
-        &json,
-        "--html",
-        &html,
-        "--junit",
-        &xml,
-    ]);
+    passes(&["sweep", "calm", "--seeds", "1..2", "--seconds", "5", "--json", &json, "--html", &html, "--junit", &xml]);
     assert!(std::fs::read_to_string(&xml).expect("the XML was written").contains("tests=\"2\" failures=\"0\""));
     assert!(std::fs::read_to_string(html).expect("the page was written").contains("calm"));
     let reported = passes(&["explain", &file("run.json"), "--order", order]);
@@ -72,7 +57,8 @@ fn run_writes_record_and_report() {
 
 #[test]
 fn sweep_without_required_coverage_exits_2() {
-    let output = simulate(&["sweep", "calm", "--seeds", "1..1", "--seconds", "1", "--provinces", "44"]);
+    let output =
+        simulate(&["sweep", "calm", "--seeds", "1..1", "--seconds", "1", "--provinces", "44", "--require=all"]);
     assert_eq!(output.status.code(), Some(2));
     let report = String::from_utf8_lossy(&output.stdout);
     assert!(
@@ -81,6 +67,39 @@ fn sweep_without_required_coverage_exits_2() {
     );
     assert!(report.ends_with("sweep calm --provinces=44 --seconds=1 --seeds=1..1 --require=all\n"), "{report}");
     assert!(!report.contains(" 0 (in 0 seeds)"), "{report}");
+}
+
+#[test]
+fn sweep_requires_money_only_on_request_and_counts_the_commands_that_moved_some() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("mine.toml").display().to_string();
+    let steps = "open alice in=44\nopen bob in=44\ntop-up alice amount=5.00\n\
+                 transfer t1 payer=alice payee=bob amount=9.00 -> refused insufficient_funds\n";
+    std::fs::write(&path, format!("steps = '''\n{steps}'''\n[topology]\nprovinces = [\"44\"]\nreplicas = 1\n"))
+        .expect("written");
+    assert!(passes(&["sweep", &path, "--seeds=1..1"]).contains("passed: 1 seeds, 0 violations"));
+
+    let output = simulate(&["sweep", &path, "--seeds=1..1", "--require=money"]);
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(2), "{report}");
+    assert!(report.contains("money:Transfer") && !report.contains("money:TopUpCash"), "{report}");
+    assert!(report.contains("money that no workload moves: BookLostPrepayment"), "{report}");
+}
+
+#[test]
+fn link_fault_meets_a_request_only_if_it_awaits_one() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("mine.toml").display().to_string();
+    for (awaits_requests, idle) in [(false, 1), (true, 0)] {
+        let text = format!(
+            "[topology]\nprovinces = [\"44\"]\nreplicas = 1\n[workload]\nseconds = 3\nattacks = \"none\"\n\
+             [faults]\ndefaults = false\nawaits_requests = {awaits_requests}\n\
+             [[faults.rule]]\nkind = \"sp_late\"\nat_ms = [0]\nlasts_ms = [1, 1]\n"
+        );
+        std::fs::write(&path, text).expect("written");
+        let report = passes(&["run", &path]);
+        assert_eq!([count(&report, "sp_late"), count(&report, "faults that met no request")], [1, idle], "{report}");
+    }
 }
 
 #[test]
@@ -142,6 +161,8 @@ fn invalid_option_is_named_and_exits_2() {
         (vec!["sweep", "--html", "/"], "--html /"),
         (vec!["shrink", "--seed", "1", "--to", "/"], "--to /"),
         (vec!["run", "--mutant", "no-such-fault"], "--mutant"),
+        (vec!["sweep", "flows", "--require=money"], "--require money"),
+        (vec!["hunt", "--provinces=44", "--mutant=risk-hit-raised-twice"], "the scenario of risk-hit-raised-twice"),
     ] {
         let output = simulate(&arguments);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
@@ -174,7 +195,7 @@ fn steps_inject_faults_and_record_messages_postings_and_cdrs() {
 #[test]
 fn failed_step_exits_1_and_invalid_step_exits_2_with_the_line_of_the_file() {
     let dir = tempfile::tempdir().expect("a directory");
-    let path = dir.path().join("mine.toml").display().to_string();
+    let path = dir.path().join("my race.toml").display().to_string();
     let run = |steps: &str| {
         let text =
             format!("name = \"mine\"\nsteps = '''\n{steps}'''\n[topology]\nprovinces = [\"44\"]\nreplicas = 1\n");
@@ -184,12 +205,20 @@ fn failed_step_exits_1_and_invalid_step_exits_2_with_the_line_of_the_file() {
     };
     let (code, reported) = run("open alice in=44\ntop-up alice amount=5.00\naccount alice balance=6.00 within=2s\n");
     assert_eq!(code, Some(1), "{reported}");
-    assert!(reported.contains("line 5: account alice") && reported.contains("balance=5.00"), "{reported}");
+    assert!(reported.contains("VIOLATED: a step failed: line 5: account alice"), "{reported}");
+    assert!(reported.contains("balance=5.00") && !reported.contains("\ncounts"), "{reported}");
+    assert!(reported.contains("not compared  the final balances"), "{reported}");
+    assert!(reported.ends_with(&format!("mpss-sim run '{path}' --seed=1\n")), "{reported}");
 
     // The step fails regardless of the random faults, so shrinking removes them.
     let smaller = dir.path().join("smaller.toml").display().to_string();
-    let shrunk = passes(&["shrink", &path, "--step-faults=2", "--seed=1", "--runs=4", "--jobs=1", "--to", &smaller]);
-    assert!(shrunk.contains("3 lines of steps, 0 random faults"), "{shrunk}");
+    let output = simulate(&["shrink", &path, "--step-faults=2", "--seed=1", "--runs=4", "--jobs=1", "--to", &smaller]);
+    let shrunk = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.code() == Some(1) && shrunk.contains("3 lines of steps, 0 random faults"), "{shrunk}");
+    let text = std::fs::read_to_string(&smaller).expect("the file was written");
+    let line = 1 + text.lines().position(|line| line.starts_with("account alice")).expect("the step");
+    assert!(shrunk.contains(&format!("verdict       VIOLATED: a step failed: line {line}: account")), "{shrunk}");
+    assert!(shrunk.ends_with(&format!("mpss-sim run {smaller} --seed=1\n")), "{shrunk}");
 
     let (code, reported) = run("open alice in=44\nbuy alice\naccount alice status=cancelled\n");
     assert_eq!(code, Some(2), "{reported}");

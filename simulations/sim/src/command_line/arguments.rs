@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 
+use super::ending::quoted;
+use super::reach::Requirement;
 use super::seeds::Seeds;
 use super::share::Share;
 use crate::scenario::{Scenario, named, swarm};
@@ -104,7 +106,12 @@ impl ScenarioOptions {
     /// Like [`Self::scenario`], for any seed.
     pub(super) fn scenario_of(&self, seed: u64) -> Result<Scenario, String> {
         let provinces = self.provinces.as_ref().map(|all| all.split(',').map(|code| code.trim().to_owned()).collect());
-        let constraints = swarm::Constraints { with: self.features.clone(), provinces, replicas: self.replicas };
+        let constraints = swarm::Constraints {
+            with: self.features.clone(),
+            provinces,
+            replicas: self.replicas,
+            seconds: self.seconds,
+        };
         let mut scenario = if self.is_swarm() {
             swarm::draw(seed, &constraints).map_err(|error| error.to_string())?
         } else if !self.features.is_empty() {
@@ -146,7 +153,8 @@ impl ScenarioOptions {
     pub(super) fn arguments(&self) -> Vec<String> {
         let mut arguments = vec![self.scenario.clone()];
         arguments.extend((!self.features.is_empty()).then(|| format!("--with={}", self.features.join(","))));
-        arguments.extend(self.provinces.as_ref().map(|provinces| format!("--provinces={provinces}")));
+        arguments
+            .extend(self.provinces.as_ref().map(|provinces| format!("--provinces={}", provinces.replace(' ', ""))));
         arguments.extend(self.replicas.map(|replicas| format!("--replicas={replicas}")));
         arguments.extend(self.subscribers.map(|subscribers| format!("--subscribers={subscribers}")));
         arguments.extend(self.seconds.map(|seconds| format!("--seconds={seconds}")));
@@ -155,6 +163,13 @@ impl ScenarioOptions {
             arguments.push("--calm".to_owned());
         }
         arguments
+    }
+
+    /// Returns the same arguments as part of a shell command.
+    pub(super) fn shell_words(&self) -> String {
+        let mut words = self.arguments();
+        words[0] = quoted(&self.scenario);
+        words.join(" ")
     }
 }
 
@@ -201,9 +216,9 @@ pub(super) struct SweepArguments {
     /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,
-    /// Coverage without which the sweep is inconclusive: `all`, `money`, `attacks`, `month`, `service` or `nothing`
-    #[arg(long, default_value = "all", value_parser = ["all", "money", "attacks", "month", "service", "nothing"])]
-    pub(super) require: String,
+    /// Coverage without which the sweep is inconclusive
+    #[arg(long, value_name = "COVERAGE", default_value_t = Requirement::Nothing)]
+    pub(super) require: Requirement,
     /// Write the summary of the sweep to this file, as JSON
     #[arg(long, value_name = "FILE")]
     pub(super) json: Option<PathBuf>,
@@ -221,6 +236,16 @@ pub(super) struct SweepArguments {
     pub(super) shrink_to: Option<PathBuf>,
 }
 
+impl SweepArguments {
+    /// Returns the command that repeats the sweep, without its output files.
+    pub(super) fn command(&self) -> String {
+        let mut command = format!("mpss-sim sweep {} --seeds={}", self.scenario_options.shell_words(), self.seeds);
+        command.extend((self.require != Requirement::Nothing).then(|| format!(" --require={}", self.require)));
+        command.extend(self.keep_going.then_some(" --keep-going"));
+        command
+    }
+}
+
 #[derive(Debug, Args)]
 pub(super) struct TwiceArguments {
     #[command(flatten)]
@@ -229,8 +254,8 @@ pub(super) struct TwiceArguments {
     #[arg(long, default_value = "1..5")]
     pub(super) seeds: Seeds,
     /// Another build of mpss-sim for the second run, such as a release build
-    #[arg(long = "against", value_name = "BINARY")]
-    pub(super) with: Option<PathBuf>,
+    #[arg(long, value_name = "BINARY")]
+    pub(super) against: Option<PathBuf>,
     /// Number of parallel processes; defaults to the number of CPUs
     #[arg(long)]
     pub(super) jobs: Option<usize>,

@@ -8,7 +8,7 @@ use super::exit_code;
 use super::text_output::{list, row};
 use crate::record::{Record, RunResult};
 use crate::steps::STEPS_PROPERTY;
-use crate::tally::{MODEL_COMPARED, MODEL_SKIPPED_PREFIX};
+use crate::tally::{MODEL_COMPARED, MODEL_SKIPPED_PREFIX, OMITTED_PREFIX};
 
 /// A verdict with its limits, and the command that reproduces it.
 #[derive(Debug)]
@@ -28,22 +28,20 @@ impl Ending {
 
     /// Creates the ending of one run.
     pub(super) fn of_run(record: &Record) -> Self {
-        let failed_step = record.steps.as_ref().and_then(mpss_steps::RunResult::failed_step);
-        let violations = record.violations.iter().map(|violation| {
-            let what = match failed_step.filter(|_| violation.property == STEPS_PROPERTY) {
-                Some(step) => format!("line {}: {}", step.line, step.text),
-                None => violation.what.clone(),
-            };
-            format!("{} ({}): {what}", violation.property, violation.clause)
+        let violations = record.violations.iter().map(|violation| match violation.property.as_str() {
+            STEPS_PROPERTY => describe(STEPS_PROPERTY, &violation.what),
+            property => format!("{property} ({}): {}", violation.clause, violation.what),
         });
         let reason = match record.result {
             RunResult::Passed => "every property holds".to_owned(),
             RunResult::Violated | RunResult::Inconclusive => violations.collect::<Vec<_>>().join("\n"),
         };
         let ending = Self::new(record.result, reason, &record.command).with_model_counts(&record.counts);
-        match failed_step.filter(|_| record.result == RunResult::Passed) {
-            Some(step) => ending.omitting(format!("the steps from line {} on, because of steps_may_differ", step.line)),
-            None => ending,
+        match record.steps.as_ref().and_then(mpss_steps::RunResult::failed_step) {
+            Some(step) if record.result == RunResult::Passed => {
+                ending.omitting(format!("the steps from line {} on, because of steps_may_differ", step.line))
+            }
+            _ => ending,
         }
     }
 
@@ -62,8 +60,13 @@ impl Ending {
         self
     }
 
-    /// Adds the commands that the reference model did not compare, from the counters of one run or their sums.
-    pub(super) fn with_model_counts(self, counts: &BTreeMap<String, u64>) -> Self {
+    /// Adds the checks that were left out and the commands that the reference model did not compare, from the counters
+    /// of one run or their sums.
+    pub(super) fn with_model_counts(mut self, counts: &BTreeMap<String, u64>) -> Self {
+        for (name, runs) in counts {
+            let Some(check) = name.strip_prefix(OMITTED_PREFIX) else { continue };
+            self = self.omitting(if *runs > 1 { format!("{check} ({runs} runs)") } else { check.to_owned() });
+        }
         let skipped =
             || counts.iter().filter_map(|(name, times)| Some((name.strip_prefix(MODEL_SKIPPED_PREFIX)?, times)));
         let total: u64 = skipped().map(|(_, times)| times).sum();
@@ -98,6 +101,21 @@ impl fmt::Display for Ending {
     }
 }
 
+/// Formats a violation of `property`, which is empty if the run itself has failed.
+pub(super) fn describe(property: &str, what: &str) -> String {
+    match property {
+        "" => what.to_owned(),
+        STEPS_PROPERTY => format!("a step failed: {what}"),
+        _ => format!("{property}: {what}"),
+    }
+}
+
+/// Quotes `word` for a POSIX shell, if it needs that.
+pub(super) fn quoted(word: &str) -> String {
+    // Only a NUL byte cannot be quoted, and no argument of a process has one.
+    shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -126,10 +144,12 @@ mod tests {
         });
         record.counts.insert(format!("{MODEL_SKIPPED_PREFIX}ApplyCash"), 2);
         record.counts.insert(format!("{MODEL_SKIPPED_PREFIX}SweepFees"), 1);
+        record.counts.insert(format!("{OMITTED_PREFIX}the final balances"), 1);
         let expected = [
             "",
             "verdict       VIOLATED: money is conserved (§4): 1.00 is missing",
-            "not compared  3 of 10 log entries, by the reference model: ApplyCash 2, SweepFees 1",
+            "not compared  the final balances",
+            "              3 of 10 log entries, by the reference model: ApplyCash 2, SweepFees 1",
             "              pairs of faults",
             "rerun         mpss-sim run calm --seed=3",
         ];

@@ -113,21 +113,3 @@ pub(super) fn enable(name: &str) -> Result<(), String> {
     mutant.plant_in_process();
     Ok(())
 }
-
-#[cfg(test)]
-mod tests {
-    use clap::Parser;
-
-    use super::*;
-    use crate::command_line::arguments::{Arguments, Command};
-
-    /// `hunt` would take a run that cannot start for a detection.
-    #[test]
-    fn every_mutant_has_a_valid_scenario() {
-        for mutant in Mutant::SIMULATED {
-            let words = ["mpss-sim", "run"].into_iter().chain(scenario_of(mutant.name()).split(' '));
-            let Command::Run(run) = Arguments::parse_from(words).command else { panic!("not a run") };
-            assert_eq!(run.scenario_options.scenario().err(), None, "{}", mutant.name());
-        }
-    }
-}

@@ -61,5 +61,5 @@ pub(super) fn run(args: &RunArguments, entropy: Entropy) -> Result<u8, String> {
 
 fn command_line(args: &RunArguments, seed: u64) -> String {
     let mutant = args.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
-    format!("mpss-sim run {} --seed={seed}{mutant}", args.scenario_options.arguments().join(" "))
+    format!("mpss-sim run {} --seed={seed}{mutant}", args.scenario_options.shell_words())
 }

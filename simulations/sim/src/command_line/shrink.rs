@@ -7,10 +7,11 @@ use std::path::Path;
 
 use super::arguments::ShrinkArguments;
 use super::child_process;
-use super::exit_code::{INCONCLUSIVE, PASSED};
+use super::ending::{Ending, describe};
 use super::progress::Progress;
+use super::text_output::row;
 use super::{mutants, outputs};
-use crate::record::{Record, RunResult, Violation};
+use crate::record::{Record, RunResult};
 use crate::scenario::{Scenario, Target, injections};
 use crate::steps::STEPS_PROPERTY;
 use crate::world::SeededRandom;
@@ -37,7 +38,6 @@ pub(super) struct Minimal {
     pub(super) text: String,
     /// Its size, and the number of runs.
     summary: String,
-    violation: Violation,
 }
 
 /// State of the search.
@@ -66,22 +66,30 @@ pub(super) fn run(args: &ShrinkArguments) -> Result<u8, String> {
         runs: args.runs,
         jobs: args.jobs,
     };
-    shrink(failing, &args.to)
+    let ending = match shrink(failing, &args.to)? {
+        Some(record) => Ending::of_run(&record),
+        None => {
+            let reason = format!("seed {} does not fail, so there is nothing to shrink", args.seed);
+            let mutant = args.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
+            let command = format!("mpss-sim run {} --seed={}{mutant}", args.scenario_options.shell_words(), args.seed);
+            Ending::new(RunResult::Inconclusive, reason, command)
+        }
+    };
+    Ok(ending.print())
 }
 
-/// Searches for the smallest scenario that violates the same property, and writes it to `file`.
+/// Writes the smallest scenario that violates the same property to `file`, and returns a run of that file. Returns `None`
+/// if the original run does not fail.
 #[expect(clippy::print_stdout, reason = "the command's output")]
-pub(super) fn shrink(failing: FailingRun<'_>, file: &Path) -> Result<u8, String> {
+pub(super) fn shrink(failing: FailingRun<'_>, file: &Path) -> Result<Option<Box<Record>>, String> {
     let seed = failing.seed;
-    let mutant = failing.mutant.as_ref().map(|name| format!(" --mutant={name}")).unwrap_or_default();
-    let Some(Minimal { text, summary, violation }) = minimize(failing)? else {
-        println!("seed {seed} does not fail: nothing to shrink");
-        return Ok(INCONCLUSIVE);
-    };
+    let mut arguments = vec![file.display().to_string()];
+    arguments.extend(failing.mutant.as_ref().map(|name| format!("--mutant={name}")));
+    let Some(Minimal { text, summary }) = minimize(failing)? else { return Ok(None) };
     std::fs::write(file, text).map_err(|error| format!("--to {}: {error}", file.display()))?;
-    let Violation { property, what, .. } = violation;
-    println!("{summary}\nVIOLATED      {property}: {what}\nrerun         mpss-sim run {}{mutant}", file.display());
-    Ok(PASSED)
+    print!("{}", row("shrunk", &summary));
+    // The search ran other files, whose steps are in other lines.
+    child_process::run(None, seed, &arguments).map(Some)
 }
 
 /// Searches for the smallest scenario that violates the same property. Returns `None` if the run does not fail.
@@ -93,7 +101,7 @@ pub(super) fn minimize(failing: FailingRun<'_>) -> Result<Option<Minimal>, Strin
     exact.faults.injections = (!schedule.is_empty() || !scenario.has_only_steps()).then_some(schedule);
     let record = child_process::run_scenario(&exact, seed, mutant.as_deref(), 0)?;
     let Some(property) = record.violations.first().map(|violation| violation.property.clone()) else { return Ok(None) };
-    eprintln!("shrinking the violation of \"{property}\", in at most {runs} runs");
+    eprintln!("shrinking seed {seed}, in at most {runs} runs");
     let progress = Progress::new(u64::from(runs), "runs");
     let jobs = child_process::parallelism(jobs);
     let mut search = Search { seed, mutant, property, runs_left: runs, jobs, best: exact, record, progress };
@@ -102,9 +110,10 @@ pub(super) fn minimize(failing: FailingRun<'_>) -> Result<Option<Minimal>, Strin
     search.best.name = format!("{}-{seed}", scenario.name);
     let violation = search.record.violations.first().cloned().unwrap_or_default();
     let what: String = violation.what.chars().take(DESCRIPTION_CHARS_MAX).collect();
-    search.best.description = format!("shrunk from {}, seed {seed}: {}: {what}", scenario.name, search.property);
+    search.best.description =
+        format!("shrunk from {}, seed {seed}: {}", scenario.name, describe(&search.property, &what));
     let text = if search.best.has_only_steps() { search.best.to_short_toml() } else { search.best.to_toml() };
-    Ok(Some(Minimal { text, summary: format!("{}; {} runs", search.size(), runs - search.runs_left), violation }))
+    Ok(Some(Minimal { text, summary: format!("{}; {} runs", search.size(), runs - search.runs_left) }))
 }
 
 /// Keeps the lines of the steps with these positions, from 0, and the random faults that start during them.
@@ -174,7 +183,7 @@ impl Search {
             self.progress.increment(&self.size());
             let Ok(Ok(record)) = record else { continue };
             let first = record.violations.first();
-            let same = record.result == RunResult::Violated
+            let same = record.result == self.record.result
                 && first.is_some_and(|violation| violation.property == self.property);
             if same && accepted.is_none() {
                 (self.best, self.record, accepted) = (candidate, record, Some(index));

@@ -7,8 +7,9 @@ use mpss_steps::{FLOWS, Flow};
 
 use super::arguments::SweepArguments;
 use super::child_process::{self, Outcome};
-use super::ending::Ending;
+use super::ending::{Ending, describe};
 use super::progress::Progress;
+use super::reach::Requirement;
 use super::{outputs, text_output};
 use crate::record::RunResult;
 use crate::report::junit;
@@ -25,6 +26,9 @@ const STEP_FAULTS: u32 = 4;
 pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     if args.json.is_some() || args.html.is_some() || args.shrink_to.is_some() {
         return Err(format!("--json, --html and --shrink-to need one flow: sweep 6.3.3 --step-faults={STEP_FAULTS}"));
+    }
+    if !matches!(args.require, Requirement::All | Requirement::Nothing) {
+        return Err(format!("--require {}: the flows have only `all`, which needs a fault to hit each", args.require));
     }
     outputs::check("--junit", args.junit.as_deref())?;
     let mut flows = Vec::new();
@@ -43,7 +47,7 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
         // Printed at once, because the remaining flows can take half an hour.
         if let Some(violation) = summary.violations.first() {
             progress.end_line();
-            print!("{}", text_output::row("FAILED", &format!("{}: {}", violation.property, violation.what)));
+            print!("{}", text_output::row("FAILED", &describe(&violation.property, &violation.what)));
             print!("{}", text_output::row("rerun", &violation.command));
         }
         summaries.push(summary);
@@ -61,17 +65,14 @@ pub(super) fn run(args: &SweepArguments) -> Result<u8, String> {
     let spared: Vec<String> = spared.map(|summary| summary.scenario.clone()).collect();
     let result = if runs().any(|run| run.result == RunResult::Violated) {
         RunResult::Violated
-    } else if failed > 0 || (args.require == "all" && !spared.is_empty()) {
+    } else if failed > 0 || (args.require == Requirement::All && !spared.is_empty()) {
         RunResult::Inconclusive
     } else {
         RunResult::Passed
     };
     let command = match summaries.iter().find_map(|summary| summary.violations.first()) {
         Some(violation) => violation.command.clone(),
-        None => {
-            let arguments = args.scenario_options.arguments().join(" ");
-            format!("mpss-sim sweep {arguments} --seeds={} --require={}", args.seeds, args.require)
-        }
+        None => args.command(),
     };
     let mut counts = BTreeMap::new();
     for (name, times) in summaries.iter().flat_map(|summary| &summary.counts) {

@@ -12,7 +12,7 @@ use crate::oracle;
 use crate::record::Record;
 use crate::scenario::{FaultKind, Scenario, built_in, named, swarm};
 use crate::steps::STEPS_PROPERTY;
-use crate::tally::{ACCEPTED_PREFIX, MODEL_SKIPPED_PREFIX, MOVED_PREFIX};
+use crate::tally::{MODEL_SKIPPED_PREFIX, MOVED_PREFIX, OMITTED_PREFIX};
 
 /// Number of event log lines shown with a violation.
 const CONTEXT_LINES: usize = 40;
@@ -44,7 +44,7 @@ pub(super) fn format_counts(counts: &BTreeMap<String, u64>) -> String {
     let mut others = Vec::new();
     // The ending and the rows of a sweep summarize these.
     let is_shown = |name: &str| {
-        ![MODEL_SKIPPED_PREFIX, ACCEPTED_PREFIX, MOVED_PREFIX].iter().any(|prefix| name.starts_with(prefix))
+        ![MODEL_SKIPPED_PREFIX, MOVED_PREFIX, OMITTED_PREFIX].iter().any(|prefix| name.starts_with(prefix))
     };
     for (name, times) in counts.iter().filter(|(name, times)| **times > 0 && is_shown(name)) {
         match GROUPS.iter().position(|(_, prefix)| name.starts_with(*prefix)) {
@@ -92,15 +92,20 @@ pub(super) fn format_record(record: &Record) -> String {
     let mut rows = vec![
         row("scenario", &format!("{}, seed {}", record.scenario, record.seed)),
         record.steps.as_ref().map(step_lines).unwrap_or_default(),
-        row("trace", &format!("{} over {} events", record.trace, record.events)),
-        row("time", &format!("{} virtual ms in {} ms, {speed} times real time", record.virtual_ms, record.real_ms)),
-        format_counts(&record.counts),
     ];
+    // The figures would separate a failed step from the verdict.
+    if record.violations.iter().all(|violation| violation.property != STEPS_PROPERTY) {
+        rows.extend([
+            row("trace", &format!("{} over {} events", record.trace, record.events)),
+            row("time", &format!("{} virtual ms in {} ms, {speed} times real time", record.virtual_ms, record.real_ms)),
+            format_counts(&record.counts),
+        ]);
+    }
     // Steps have their own goal; the required situations are those of random runs.
     if record.steps.is_none() {
         rows.push(row("coverage", &format!("{seen} of {} required situations", record.coverage.len())));
     }
-    for violation in &record.violations {
+    for violation in record.violations.iter().filter(|violation| violation.property != STEPS_PROPERTY) {
         let context = violation.context.iter().rev().take(CONTEXT_LINES).rev();
         for around in context.filter(|around| !around.what.contains(STEPS_PROPERTY)) {
             rows.push(row("", &format!("{:>9} ms  {}", around.at_ms, around.what)));

@@ -3,7 +3,7 @@
 
 use super::arguments::TwiceArguments;
 use super::child_process::{self, Outcome};
-use super::ending::Ending;
+use super::ending::{Ending, quoted};
 use super::progress::Progress;
 use crate::record::RunResult;
 
@@ -14,7 +14,7 @@ pub(super) fn run(args: &TwiceArguments) -> Result<u8, String> {
     let (mut equal, mut failure) = (0_u64, None);
     let work = |seed| {
         let first = child_process::run(None, seed, &arguments)?;
-        let second = child_process::run(args.with.as_deref(), seed, &arguments)?;
+        let second = child_process::run(args.against.as_deref(), seed, &arguments)?;
         if first.trace == second.trace && first.events == second.events {
             return Ok(first);
         }
@@ -31,14 +31,19 @@ pub(super) fn run(args: &TwiceArguments) -> Result<u8, String> {
         }
         failure.is_none()
     });
-    let with = args.with.as_ref().map(|binary| format!(" --against={}", binary.display())).unwrap_or_default();
-    let command = |seeds: String| format!("mpss-sim twice {} --seeds={seeds}{with}", arguments.join(" "));
+    let against = args
+        .against
+        .as_ref()
+        .map(|binary| format!(" --against={}", quoted(&binary.to_string_lossy())))
+        .unwrap_or_default();
+    let command =
+        |seeds: String| format!("mpss-sim twice {} --seeds={seeds}{against}", args.scenario_options.shell_words());
     let ending = if let Some((seed, what)) = failure {
         progress.end_line();
         let result = if what.contains(", then ") { RunResult::Violated } else { RunResult::Inconclusive };
         Ending::new(result, what, command(format!("{seed}..{seed}")))
     } else {
-        let builds = if args.with.is_some() { " by two builds" } else { "" };
+        let builds = if args.against.is_some() { " by two builds" } else { "" };
         let reason =
             format!("{equal} seeds twice{builds}: {equal} equal traces, in {} s", progress.elapsed().as_secs());
         Ending::new(RunResult::Passed, reason, command(args.seeds.to_string()))

@@ -1,7 +1,8 @@
 //! Swarm testing (Groce et al., 2012): each seed draws its own topology, calendar, features, policies and kinds of faults.
 //!
-//! A run has only some of them, so each is frequent in it, and over many seeds every combination occurs. The result is an
-//! ordinary [`Scenario`]. Each choice has its own random stream, so a new feature changes no other choice of a seed.
+//! A run has only some of them, so each is frequent in it, and over many seeds any two features or policies meet.
+//! The result is an ordinary [`Scenario`]. Each choice has its own random stream, so a new feature changes no other
+//! choice of a seed.
 
 mod calendars;
 mod faults;
@@ -13,7 +14,7 @@ use self::calendars::{CALENDARS, Calendar};
 pub(crate) use self::faults::drawn_kinds;
 use self::features::{FEATURES, POLICIES};
 use super::source::invalid;
-use super::{Attacks, FaultKind, Faults, Scenario, ScenarioError};
+use super::{Attacks, FaultKind, Faults, SECONDS_MAX, Scenario, ScenarioError};
 use crate::workload::{Flow, FlowWeights};
 use crate::world::SeededRandom;
 
@@ -24,6 +25,8 @@ pub const DESCRIPTION: &str = "the default: each seed draws its topology, featur
 
 /// The provinces to draw from. Only 11 sends its SMS over HTTP.
 const PROVINCES: [&str; 3] = ["11", "44", "51"];
+/// Only its SMSC recognizes a resent SMS, so that the SMS to the members of companies can be counted.
+const CORPORATE_PROVINCE: &str = PROVINCES[0];
 
 /// What the command line has fixed.
 #[derive(Debug, Clone, Default)]
@@ -34,6 +37,8 @@ pub struct Constraints {
     pub provinces: Option<Vec<String>>,
     /// The number of replicas in each province.
     pub replicas: Option<u64>,
+    /// The duration of the workload, over which the faults spread.
+    pub seconds: Option<u64>,
 }
 
 /// A scenario while it is drawn.
@@ -80,6 +85,9 @@ pub fn draw(seed: u64, constraints: &Constraints) -> Result<Scenario, ScenarioEr
     draw.topology();
     draw.pace();
     draw.days();
+    if let Some(seconds) = constraints.seconds {
+        draw.scenario.workload.seconds = seconds.clamp(1, SECONDS_MAX);
+    }
     draw.features();
     draw.faults();
     Ok(Scenario { description: draw.names.join(", "), ..draw.scenario })
@@ -96,7 +104,10 @@ impl Constraints {
         CALENDARS.iter().all(|(other, _)| *other == calendar || !self.has(other.name()))
             && needs.all(|(name, calendars)| !self.has(name) || calendars.contains(&calendar))
             && drawn_kinds().all(|kind| !self.has(kind.name()) || faults::suits(kind, calendar))
-            && self.provinces.as_ref().is_none_or(|codes| calendar.provinces().contains(&codes.len()))
+            && self.provinces.as_ref().is_none_or(|codes| {
+                calendar.provinces().contains(&codes.len())
+                    && (calendar != Calendar::Corporate || *codes == [CORPORATE_PROVINCE])
+            })
     }
 }
 
@@ -117,8 +128,7 @@ impl Draw<'_> {
             PROVINCES.iter().cycle().skip(first).take(count).map(|&code| code.into()).collect();
         codes.sort();
         if self.calendar == Calendar::Corporate {
-            // Only its SMSC recognizes a resent SMS, so that the members' SMS can be counted.
-            codes = vec![PROVINCES[0].to_owned()];
+            codes = vec![CORPORATE_PROVINCE.to_owned()];
         }
         let replicas = match self.calendar {
             Calendar::OneDay => weighted(&random, &[(1, 45), (3, 52), (5, 3)]),
@@ -194,6 +204,36 @@ mod tests {
         }
         for flow in Flow::ALL {
             assert!(scenarios.iter().any(|scenario| scenario.workload.weights.weight(*flow) > 0), "{flow:?}");
+        }
+    }
+
+    #[test]
+    fn any_two_features_or_policies_meet_within_a_thousand_seeds() {
+        let scenarios: Vec<_> = (1..=1_000).map(|seed| drawn(seed, &[]).expect("no constraints")).collect();
+        let seeds: Vec<_> = scenarios.iter().map(names_of).collect();
+        let [_, (_, features), (_, policies), _] = choices();
+        let names = [features, policies].concat();
+        for (one, other) in names.iter().flat_map(|one| names.iter().map(move |other| (one, other))) {
+            assert!(seeds.iter().any(|seed| seed.contains(one) && seed.contains(other)), "{one} and {other}");
+        }
+        for name in names {
+            assert!(seeds.iter().any(|seed| !seed.contains(name)), "every seed has {name}");
+        }
+    }
+
+    #[test]
+    fn longer_workload_has_faults_until_its_end() {
+        let constraints = Constraints { seconds: Some(60), ..Constraints::default() };
+        let rules = (1..=10).flat_map(|seed| draw(seed, &constraints).expect("they fit").faults.rules);
+        assert!(rules.flat_map(|rule| rule.at_ms).any(|at_ms| at_ms > 50_000));
+    }
+
+    #[test]
+    fn corporate_calendar_needs_its_province() {
+        for (code, is_allowed) in [(CORPORATE_PROVINCE, true), ("44", false)] {
+            let provinces = Some(vec![code.to_owned()]);
+            let constraints = Constraints { with: vec!["corporate".to_owned()], provinces, ..Constraints::default() };
+            assert_eq!(draw(1, &constraints).is_ok(), is_allowed, "{code}");
         }
     }
 
