@@ -36,5 +36,6 @@ pub use data_dir::DataDir;
 pub use ledgers::Ledgers;
 pub use mpss_cli::TrialBalance;
 pub use node::{Addresses, Node};
+pub use partner_tls::TlsListener;
 pub use plan::{Adapter, Mode, Plan, Runner};
 pub use simulators::RailSimulators;

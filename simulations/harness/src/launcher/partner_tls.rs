@@ -20,6 +20,27 @@ use tokio_rustls::TlsAcceptor;
 
 use super::{config, ports};
 
+/// The TLS listener of a simulated partner, for [`axum::serve()`].
+pub struct TlsListener(Acceptor, SocketAddr);
+
+impl TlsListener {
+    /// Serves TLS on `listener`, on the current runtime. `pem` has the certificate, its chain and its key.
+    ///
+    /// # Errors
+    /// Fails if `pem` lacks the certificate or its key.
+    pub fn new(listener: TcpListener, pem: &[u8]) -> Result<Self, Box<dyn std::error::Error>> {
+        let chain = CertificateDer::pem_slice_iter(pem).collect::<Result<_, _>>()?;
+        let key = PrivateKeyDer::from_pem_slice(pem)?;
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+        let builder = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+        let config = builder.with_no_client_auth().with_single_cert(chain, key)?;
+        let handshake = Arc::new(ServerTls(Arc::new(config).into()));
+        let address = listener.local_addr()?;
+        listener.set_nonblocking(true)?;
+        Ok(Self(Acceptor::new(tokio::net::TcpListener::from_std(listener)?, handshake), address))
+    }
+}
+
 /// Serves the SPs' `router` on the current runtime and returns its base URL.
 pub(super) fn serve_sps(dir: &Path, province: ProvinceId, router: axum::Router) -> Result<String, Failure> {
     let listener = listen(dir, province, Partner::Sp)?;
@@ -46,7 +67,7 @@ pub(super) fn serve_smsc(dir: &Path, province: ProvinceId, plain: SocketAddr) ->
 }
 
 /// Opens a listener whose certificate the nodes in `dir` trust for `partner`.
-fn listen(dir: &Path, province: ProvinceId, partner: Partner) -> Result<Listener, Failure> {
+fn listen(dir: &Path, province: ProvinceId, partner: Partner) -> Result<TlsListener, Failure> {
     let address = ports::free();
     let tls_dir = config::tls_dir(dir);
     let now = jiff::Timestamp::now().as_second();
@@ -57,17 +78,7 @@ fn listen(dir: &Path, province: ProvinceId, partner: Partner) -> Result<Listener
     write_public(&partners.join(format!("{}.ca.pem", partner.name())), &bundle)?;
 
     let pem = ca.issue(&[address.ip().to_string()], now)?;
-    let certificate = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(failed)?;
-    let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(failed)?;
-    let builder = rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
-    let builder = builder.with_safe_default_protocol_versions().map_err(failed)?;
-    let config = builder.with_no_client_auth().with_single_cert(vec![certificate], key);
-    let handshake = Arc::new(ServerTls(Arc::new(config.map_err(failed)?).into()));
-
-    let listener = TcpListener::bind(address).map_err(failed)?;
-    listener.set_nonblocking(true).map_err(failed)?;
-    let acceptor = Acceptor::new(tokio::net::TcpListener::from_std(listener).map_err(failed)?, handshake);
-    Ok(Listener(acceptor, address))
+    TlsListener::new(TcpListener::bind(address).map_err(failed)?, pem.as_bytes()).map_err(failed)
 }
 
 fn failed(error: impl std::fmt::Display) -> Failure {
@@ -95,9 +106,7 @@ impl Handshake for ServerTls {
     }
 }
 
-struct Listener(Acceptor, SocketAddr);
-
-impl axum::serve::Listener for Listener {
+impl axum::serve::Listener for TlsListener {
     type Io = Box<dyn Stream>;
     type Addr = SocketAddr;
 
