@@ -72,6 +72,12 @@ pub trait TestBed: Send + Sync {
     /// Returns the texts of the SMS that a handset has received, oldest first.
     fn received_sms(&self, to: Msisdn) -> BoxFuture<'_, Vec<String>>;
 
+    /// Asks the tester who holds a real phone, in place of [`TestBed::received_sms`]. Returns `None` if the test bed
+    /// reads the SMS itself.
+    fn ask_tester(&self, _to: Msisdn, _question: SmsQuestion) -> Option<BoxFuture<'_, Result<String, String>>> {
+        None
+    }
+
     /// Changes the state of a partner.
     fn change_partner(&self, change: PartnerChange) -> BoxFuture<'_, Result<(), String>>;
 
@@ -152,6 +158,15 @@ pub struct Timing {
     pub step_timeout: Duration,
     /// The pause between two attempts.
     pub poll_interval: Duration,
+}
+
+/// A question about the newest SMS of a phone.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SmsQuestion {
+    /// Which code does it have? The result is the code.
+    Code,
+    /// Does one contain this text? The result is the step's.
+    Contains(String),
 }
 
 /// A request to a province.

@@ -10,7 +10,7 @@ use super::handset::{find_sms, masked};
 use super::{Interpreter, Verdict};
 use crate::result::Posting;
 use crate::script::step::{self, Step};
-use crate::test_bed::{Caller, ExternalAccount, UppOperation, UppOperationKind};
+use crate::test_bed::{Caller, ExternalAccount, SmsQuestion, UppOperation, UppOperationKind};
 
 /// The keys of a step whose field in the response has another name or is nested.
 const FIELDS: [(&str, &str); 4] = [
@@ -58,6 +58,12 @@ fn describe(posting: &Posting) -> String {
 impl Interpreter<'_> {
     /// Polls until the assertion holds or, without `within=`, can no longer hold. The error describes the last mismatch.
     pub(super) async fn wait_for(&self, step: &Step) -> Verdict {
+        if step.keyword() == "see-sms" {
+            let question = SmsQuestion::Contains(masked(&self.expand(step.argument(1))?));
+            if let Some(verdict) = self.bed.ask_tester(self.subscriber(step.name()).msisdn, question) {
+                return verdict.await;
+            }
+        }
         let deadline = self.deadline(step);
         loop {
             let mut body = Value::Null;

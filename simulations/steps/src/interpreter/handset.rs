@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::client::Actual;
 use super::{Interpreter, Subscriber, Verdict};
 use crate::script::step::Step;
-use crate::test_bed::Caller;
+use crate::test_bed::{Caller, SmsQuestion};
 
 /// The time after which a subscriber sends an unanswered SMS again. The province executes identical messages once.
 const RESEND_AFTER: Duration = Duration::from_secs(10);
@@ -65,6 +65,9 @@ pub(super) fn find_sms(texts: &[String], part: &str) -> Verdict {
 impl Interpreter<'_> {
     /// Waits for an SMS with a code that no step has read, and returns the newest such code.
     pub(super) async fn next_code(&self, step: &Step, to: Msisdn, reader: CodeReader<'_>) -> Result<String, String> {
+        if let Some(code) = self.bed.ask_tester(to, SmsQuestion::Code) {
+            return code.await;
+        }
         let deadline = self.deadline(step);
         loop {
             let texts = self.bed.received_sms(to).await;
