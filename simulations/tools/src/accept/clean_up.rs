@@ -11,6 +11,7 @@ use mpss_core::staff::built_in::USERS;
 use mpss_domain::staff::{Permission, Role};
 use mpss_domain::{Money, Msisdn, ProvinceId};
 use mpss_steps::{Caller, PartnerChange, SpBehaviour, UppOperation, UppOperationKind};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::nation::{Nation, POLL_INTERVAL, amount, items, text};
@@ -27,14 +28,26 @@ pub(super) struct CleanUp<'a> {
     pub(super) partners: &'a Partners<'a>,
     pub(super) plan: &'a Plan,
     pub(super) changes: Changes,
+    pub(super) kept: Mutex<Vec<String>>,
+}
+
+/// What the clean-up has not undone, one sentence for each thing.
+pub(super) struct Remains {
+    /// The money that the run has said would stay, such as bets and prizes.
+    pub(super) kept: Vec<String>,
+    /// What the tester must undo by hand. It fails the flow.
+    pub(super) failures: Vec<String>,
 }
 
 impl CleanUp<'_> {
-    /// Returns one sentence for each thing that it could not undo.
-    pub(super) async fn run(&self) -> Vec<String> {
-        let mut remains = Vec::new();
+    pub(super) async fn run(self) -> Remains {
+        let mut failures = Vec::new();
+        for (key, call) in &self.changes.undecided {
+            let Request { method, path, .. } = &call.request;
+            failures.push(format!("{method} {path} with the idempotency key {key} may have been applied"));
+        }
         let mut note = |what: String, done: Result<(), String>| {
-            remains.extend(done.err().map(|reason| format!("{what}: {reason}")));
+            failures.extend(done.err().map(|reason| format!("{what}: {reason}")));
         };
         for change in &self.changes.partners {
             note("a simulator keeps a change".to_owned(), self.restore_partner(change).await);
@@ -59,7 +72,11 @@ impl CleanUp<'_> {
         for number in self.plan.numbers.values() {
             note(format!("test number {}", number.msisdn), Box::pin(self.restore_number(number)).await);
         }
-        remains
+        Remains { kept: self.kept.into_inner(), failures }
+    }
+
+    fn keep(&self, sentence: String) {
+        self.kept.lock().push(sentence);
     }
 
     async fn restore_partner(&self, change: &PartnerChange) -> Result<(), String> {
@@ -144,7 +161,15 @@ impl CleanUp<'_> {
                 _ if amount(&order["refund_pending"]).is_positive() => {}
                 "created" | "paying" | "reversing" => {}
                 "reserved" | "paid" | "delivering" | "delivered" | "partly_refunded" => {
-                    self.request_return(province, &order).await?;
+                    let is_own_bet =
+                        order["product"]["application"] == "lottery" && self.changes.orders.contains_key(id);
+                    match self.request_return(province, &order).await {
+                        Err(reason) if is_own_bet => {
+                            self.keep(format!("bet {id} is not returned: {reason}"));
+                            return Ok(());
+                        }
+                        requested => requested?,
+                    }
                 }
                 _ => return Ok(()),
             }
@@ -193,10 +218,12 @@ impl CleanUp<'_> {
     async fn restore_pool(&self, province: ProvinceId, sp: &str, earlier: Money) -> Result<(), String> {
         let path = format!("/v1/sps/{sp}/prize-pool");
         let surplus = amount(&self.nation.read(province, &path).await?["balance"]) - earlier;
+        // Money that finance has paid in meanwhile stays.
+        let own = surplus.min(self.plan.pool_payments(sp));
         if surplus.is_negative() {
-            return Err(format!("it has {} yuan less than before", -surplus));
-        } else if surplus.is_positive() {
-            let body = json!({ "amount": surplus.to_string(), "direction": "out" });
+            self.keep(format!("the prize pool of {sp} has {} yuan less than before", -surplus));
+        } else if own.is_positive() {
+            let body = json!({ "amount": own.to_string(), "direction": "out" });
             self.as_staff(province, Request::post(path, body)).await?;
         }
         Ok(())
@@ -231,16 +258,20 @@ impl CleanUp<'_> {
         let mut cash: Money =
             self.changes.cash.values().filter(|(wallet, _)| is_own(wallet)).map(|(_, amount)| *amount).sum();
         for (kind, id) in accounts {
-            let closed = Box::pin(self.close(earlier, id)).await;
-            note(format!("its {kind} account stays open"), closed.map(|paid_out| cash -= paid_out));
+            match Box::pin(self.close(earlier, id)).await {
+                Err(code) if matches!(code.as_str(), "balance_not_cash" | "balance_remains") => {
+                    self.keep(format!("the {kind} account of {msisdn} stays open ({code})"));
+                }
+                closed => note(format!("its {kind} account stays open"), closed.map(|paid_out| cash -= paid_out)),
+            }
         }
 
         if cash.is_positive() {
-            reasons.push(format!("{cash} yuan of its top-ups are not paid out"));
+            self.keep(format!("{cash} yuan of the top-ups of {msisdn} are not paid out"));
         }
         let balance = Number::read(self.nation, home, msisdn).await?.balance();
         if balance != earlier.balance() {
-            reasons.push(format!("its wallet has {balance} yuan instead of {}", earlier.balance()));
+            self.keep(format!("the wallet of {msisdn} has {balance} yuan instead of {}", earlier.balance()));
         }
         if reasons.is_empty() { Ok(()) } else { Err(reasons.join("; ")) }
     }

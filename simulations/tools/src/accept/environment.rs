@@ -21,6 +21,9 @@ pub(super) struct Environment {
     /// The directory against which relative paths are resolved.
     #[serde(skip)]
     pub(super) dir: PathBuf,
+    /// Whether a tester at the terminal reads the test phones, because no simulator has their SMS.
+    #[serde(skip)]
+    pub(super) has_tester: bool,
     pub(super) payment_password: Secret,
     /// Whether the run may download vouchers and close CDR files.
     #[serde(default)]
@@ -29,6 +32,8 @@ pub(super) struct Environment {
     pub(super) step_timeout_ms: u32,
     /// The address at which the run receives the webhooks of simulated merchants.
     pub(super) webhook_listen: Option<SocketAddr>,
+    /// The PEM file with which that listener serves TLS.
+    pub(super) webhook_certificate: Option<PathBuf>,
     #[serde(default)]
     pub(super) simulators: Simulators,
     #[serde(default)]
@@ -167,13 +172,21 @@ impl Environment {
     }
 
     pub(super) fn parse(text: &str) -> Result<Self, String> {
-        // The parser's own message quotes the line, which may have a secret.
+        // The parser's own message quotes the line, and that about a wrong type quotes the value. Either may be a secret.
         let environment: Self = toml::from_str(text).map_err(|error| {
             let before = text.get(..error.span().map_or(0, |span| span.start)).unwrap_or_default();
-            format!("line {}: {}", before.matches('\n').count() + 1, error.message())
+            let expected = error.message().strip_prefix("invalid ").and_then(|rest| rest.rsplit_once(", expected "));
+            let reason = match expected {
+                Some((_, expected)) => format!("the value must be {}", expected.replace("struct ", "a table: ")),
+                None => error.message().to_owned(),
+            };
+            format!("line {}: {reason}", before.matches('\n').count() + 1)
         })?;
         if environment.webhook_listen.is_some() && environment.simulators.sp.is_some() {
             return Err("webhook_listen and simulators.sp exclude each other; remove one".to_owned());
+        }
+        if environment.webhook_certificate.is_some() && environment.webhook_listen.is_none() {
+            return Err("webhook_certificate needs webhook_listen; add that, or remove it".to_owned());
         }
         let mut parts = BTreeSet::new();
         for (code, province) in environment.provinces() {
@@ -286,6 +299,8 @@ pub(super) mod tests {
         assert!(reason.starts_with("line 2: ") && !reason.contains("482913"), "{reason}");
         let reason = Environment::parse("payment_password = 482913").err().expect("not a secret");
         assert!(reason.contains("{ file = ") && !reason.contains("482913"), "{reason}");
+        let reason = Environment::parse("[keys]\nbank = \"c0ffee\"").err().expect("not a list");
+        assert_eq!(reason, "line 2: the value must be a sequence");
     }
 
     #[test]

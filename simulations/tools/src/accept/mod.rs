@@ -2,27 +2,30 @@
 //! partners. It uses only the numbers and merchants of an environment file.
 //!
 //! ```text
-//!  environment ─▶ needs ─▶ consent ─▶ for each flow: plan ─▶ interpreter ─▶ clean_up ─▶ report
-//!                 money               numbers        test_bed ─▶ nation, partners, exports
+//!  environment ─▶ needs ─▶ consent ─▶ ownership ─▶ for each flow: plan ─▶ interpreter ─▶ clean_up ─▶ report
+//!                 money                            numbers        test_bed ─▶ nation, partners, exports, terminal
 //! ```
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use mpss_domain::ProvinceId;
+use mpss_domain::{Msisdn, ProvinceId};
 use mpss_runtime::Clock;
 use mpss_steps::report::{self, Report, junit};
 use mpss_steps::{RunResult, Script, Title, Treatment};
+use tokio::signal::unix::{SignalKind, signal};
 
-use self::clean_up::CleanUp;
+use self::clean_up::{CleanUp, Remains};
 use self::environment::Environment;
 use self::nation::Nation;
 use self::needs::Budget;
 use self::partners::Partners;
 use self::plan::Plan;
 use self::summary::Verdict;
+use self::terminal::Tester;
 use self::test_bed::DeployedTestBed;
 use crate::command_line::stop_signal::StopSignal;
 use crate::command_line::{AcceptArguments, Failure, Paint, Printer, client_runtime};
@@ -35,9 +38,11 @@ mod exports;
 mod nation;
 mod needs;
 mod numbers;
+mod ownership;
 mod partners;
 mod plan;
 mod summary;
+mod terminal;
 mod test_bed;
 
 /// A run that the tester has agreed to.
@@ -45,6 +50,9 @@ struct Acceptance<'a> {
     arguments: &'a AcceptArguments,
     nation: &'a Nation,
     partners: Partners<'a>,
+    tester: Option<Tester>,
+    /// The test numbers whose payment password could not be checked.
+    unproven: BTreeSet<Msisdn>,
     is_interrupted: Arc<AtomicBool>,
     runs: Vec<RunResult>,
     /// What the flows have changed and the clean-up could not undo.
@@ -53,14 +61,14 @@ struct Acceptance<'a> {
 
 /// Runs the command.
 pub(crate) fn run(arguments: &AcceptArguments, printer: &mut Printer) -> Result<(), Failure> {
-    let environment = Environment::load(&arguments.environment)?;
+    if arguments.yes {
+        reset_reports(arguments)?;
+    }
+    let mut environment = Environment::load(&arguments.environment)?;
+    environment.has_tester = environment.simulators.sms.is_none() && Tester::is_present();
     let mut scripts = arguments.flow.iter().map(|name| flows::scripts(name)).collect::<Result<Vec<_>, _>>()?.concat();
     for script in &mut scripts {
         script.substitute_provinces(&environment.substitutes());
-    }
-    if !arguments.dry_run {
-        // A run that does not finish must leave no earlier result behind.
-        write_reports(arguments, "", "")?;
     }
     client_runtime()?.block_on(Box::pin(connect_and_run(arguments, environment, scripts, printer)))
 }
@@ -75,6 +83,7 @@ async fn connect_and_run(
     printer.line("Signing in. An unused one-time code may take 30 s.");
     printer.flush();
     let nation = Box::pin(Nation::connect(environment, &provinces)).await?;
+    Box::pin(nation.check_sessions()).await.map_err(Failure::start)?;
     let mut budget = Budget::default();
     for script in &mut scripts {
         needs::apply(&nation.environment, &nation.isag_secrets, script);
@@ -83,17 +92,28 @@ async fn connect_and_run(
     for (name, value) in scope(&nation) {
         printer.line(format!("{}: {value}", name.en));
     }
-    printer.line(format!("{budget}\nIts products are on public sale while their flow runs.\n"));
+    for line in Box::pin(ownership::describe(&nation)).await.map_err(Failure::usage)? {
+        printer.line(line);
+    }
+    printer.line(budget.to_string());
+    printer.line("Its products are on public sale while their flow runs; it also reverses a customer's order for one.");
+    if nation.environment.has_tester {
+        printer.line("It asks you for the SMS that the test phones receive.");
+    }
+    printer.line("");
     if arguments.dry_run {
         return Box::pin(print_plans(&nation, &scripts, printer)).await;
     }
     if !arguments.yes {
-        obtain_consent(printer)?;
+        terminal::obtain_consent(printer)?;
+        reset_reports(arguments)?;
     }
     let mut acceptance = Acceptance {
         arguments,
         nation: &nation,
         partners: Partners::connect(&nation).await?,
+        unproven: Box::pin(ownership::prove_numbers(&nation)).await.map_err(Failure::usage)?,
+        tester: nation.environment.has_tester.then(Tester::listen),
         is_interrupted: watch_for_signals()?,
         runs: Vec::new(),
         remains: Vec::new(),
@@ -130,7 +150,7 @@ fn setting(en: &str, zh: &str, value: String) -> (Title, String) {
 async fn print_plans(nation: &Nation, scripts: &[Script], printer: &mut Printer) -> Result<(), Failure> {
     let mut performed = 0;
     for script in scripts {
-        let plan = Box::pin(Plan::make(nation, script, 0)).await.map_err(Failure::check)?;
+        let plan = Box::pin(Plan::make(nation, script, &BTreeSet::new(), 0)).await.map_err(Failure::check)?;
         let count = plan.script.steps().filter(|step| step.treatment == Treatment::Perform).count();
         performed += count;
         printer.line(format!("{}: {count} of {} steps can be performed", script.name(), script.steps().count()));
@@ -149,21 +169,20 @@ async fn print_plans(nation: &Nation, scripts: &[Script], printer: &mut Printer)
     Ok(())
 }
 
-fn obtain_consent(printer: &mut Printer) -> Result<(), Failure> {
-    if !std::io::stdin().is_terminal() {
-        return Err(Failure::usage("the run moves money; agree with --yes, or see its steps with --dry-run"));
-    }
-    printer.text("Move this money? [y/N] ");
-    printer.flush();
-    let mut line = String::new();
-    let is_agreed = std::io::stdin().read_line(&mut line).is_ok() && matches!(line.trim(), "y" | "Y" | "yes");
-    if is_agreed { Ok(()) } else { Err(Failure::check("nothing was tested or changed")) }
-}
-
-/// Returns a flag that the first stop signal sets. The second one ends the process.
+/// Returns a flag that the first stop signal or the loss of the terminal sets. The second stop signal ends the process.
 fn watch_for_signals() -> Result<Arc<AtomicBool>, Failure> {
     let mut stop = StopSignal::listen()?;
     let flag = Arc::new(AtomicBool::new(false));
+    // Without a terminal, as under `nohup`, the signal stays ignored.
+    if std::io::stdin().is_terminal()
+        && let Ok(mut hangup) = signal(SignalKind::hangup())
+    {
+        let is_interrupted = flag.clone();
+        tokio::spawn(async move {
+            hangup.recv().await;
+            is_interrupted.store(true, Ordering::Relaxed);
+        });
+    }
     let is_interrupted = flag.clone();
     tokio::spawn(async move {
         let signal = stop.wait().await;
@@ -175,6 +194,13 @@ fn watch_for_signals() -> Result<Arc<AtomicBool>, Failure> {
         std::process::exit(1);
     });
     Ok(flag)
+}
+
+/// Writes the reports of a run that does not finish, so that it leaves no earlier result behind.
+fn reset_reports(arguments: &AcceptArguments) -> Result<(), Failure> {
+    let reason = "The run has not finished. Its output has the reason.";
+    let run = RunResult { name: "accept".to_owned(), error: Some(reason.to_owned()), ..RunResult::default() };
+    write_reports(arguments, reason, &junit::document(&[junit::Suite::of(&run)]))
 }
 
 fn write_reports(arguments: &AcceptArguments, page: &str, xml: &str) -> Result<(), Failure> {
@@ -190,12 +216,16 @@ impl Acceptance<'_> {
         for (position, script) in scripts.iter().enumerate() {
             let flow_started = Instant::now();
             let turn = position.wrapping_add(started_at_ms as usize);
+            let earlier_remains = self.remains.len();
             let run = match Box::pin(self.run_flow(script, turn)).await {
                 Ok(run) => run,
                 Err(error) => RunResult { error: Some(error), ..mpss_steps::unperformed(script, "") },
             };
             print_run(printer, &run, flow_started.elapsed());
-            printer.flush();
+            // The process may be killed before the summary.
+            for line in &self.remains[earlier_remains..] {
+                printer.line(format!("    not returned in {line}"));
+            }
             self.runs.push(run);
         }
         let ledgers = Box::pin(diagnosis::check_ledgers(self.nation, &earlier_ledgers)).await;
@@ -206,6 +236,9 @@ impl Acceptance<'_> {
 
         let mut settings = scope(self.nation);
         settings.push(setting("Partners", "外部系统", self.describe_partners()));
+        if self.tester.is_some() {
+            settings.push(setting("SMS", "短信", "read on the test phones by the tester".to_owned()));
+        }
         settings.extend(summary::given(&self.runs).map(|line| setting("Given", "已具备", line)));
         settings.push(setting("Money", "资金", format!("at most {} yuan moved", budget.total())));
         settings.extend(self.remains.iter().map(|line| setting("Not returned", "未退回", line.clone())));
@@ -239,17 +272,24 @@ impl Acceptance<'_> {
         }
         let nation = self.nation;
         let partners = &self.partners;
-        let plan = &Box::pin(Plan::make(nation, script, turn)).await?;
-        let bed = Box::pin(DeployedTestBed::new(nation, partners, plan, &self.is_interrupted)).await?;
+        Box::pin(nation.check_sessions()).await?;
+        let plan = &Box::pin(Plan::make(nation, script, &self.unproven, turn)).await?;
+        let bed = DeployedTestBed::new(nation, partners, plan, self.tester.as_ref(), &self.is_interrupted);
+        let bed = Box::pin(bed).await?;
         let mut run = Box::pin(mpss_steps::run(&bed, &plan.script)).await;
-        let mut remains = Box::pin(CleanUp { nation, partners, plan, changes: bed.into_changes() }.run()).await;
+        let changes = Box::pin(bed.into_changes()).await;
+        let clean_up = CleanUp { nation, partners, plan, changes, kept: Vec::new().into() };
+        let Remains { mut kept, failures } = Box::pin(clean_up.run()).await;
+        if !failures.is_empty() {
+            run.error = Some(format!("the clean-up has failed; undo by hand: {}", failures.join("; ")));
+        }
         let steps = plan.script.steps().zip(run.steps());
         for (step, _) in
             steps.filter(|(step, result)| step.keyword() == "award" && result.actual.starts_with("accepted"))
         {
-            remains.push(format!("the prize of line {} is paid: {} yuan", step.line, step.value("prize")));
+            kept.push(format!("the prize of line {} is paid: {} yuan", step.line, step.value("prize")));
         }
-        self.remains.extend(remains.iter().map(|line| format!("{}: {line}", run.name)));
+        self.remains.extend(kept.iter().chain(&failures).map(|line| format!("{}: {line}", run.name)));
         Box::pin(diagnosis::explain(nation, plan, &mut run)).await;
         Ok(run)
     }
@@ -281,6 +321,9 @@ impl Acceptance<'_> {
     fn conclude(&self, seconds: u64, printer: &mut Printer) -> Result<(), Failure> {
         let verdict = Verdict::of(&self.runs);
         let mut lines = vec![format!("{}: {}; {seconds} s", verdict.word(), summary::counts(&self.runs))];
+        if !self.remains.is_empty() {
+            lines.push(format!("Not returned: {} items, listed above", self.remains.len()));
+        }
         lines.push("Not checked:".to_owned());
         lines.extend(summary::unperformed(&self.runs).iter().map(|line| format!("  {line}")));
         if let Some(names) = self.describe_partners().strip_prefix("simulated: ") {

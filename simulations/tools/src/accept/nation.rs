@@ -131,6 +131,25 @@ impl Nation {
         self.links.keys().copied()
     }
 
+    /// Fails if the session of a user has ended, so that no flow starts that could not be undone. It also renews them.
+    pub(super) async fn check_sessions(&self) -> Result<(), String> {
+        for code in self.provinces() {
+            for (position, user) in self.environment.province(code)?.users.iter().enumerate() {
+                let call = Request::get("/v1/approvals").message(self.clock.real_ms());
+                let is_rejected = async || {
+                    let reply = Box::pin(self.send_as_user(code, position, call.clone(), None)).await;
+                    reply.is_some_and(|reply| reply.status == 401)
+                };
+                // After the first rejection, a user with both factors has signed in again.
+                if is_rejected().await && is_rejected().await {
+                    let remedy = "get a new one with `mpss login`, or give a password and a totp_key";
+                    return Err(format!("provinces.{code}.users: the session of {} has ended; {remedy}", user.name));
+                }
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn step_timeout(&self) -> Duration {
         Duration::from_millis(self.environment.step_timeout_ms.into())
     }

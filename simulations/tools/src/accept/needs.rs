@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use mpss_domain::sms::keyword::Keyword;
 use mpss_domain::staff::Permission;
 use mpss_domain::{Money, ProvinceId};
 use mpss_steps::{Given, IsagLogin, Script, Sp, Step, Treatment};
@@ -12,8 +13,16 @@ use mpss_steps::{Given, IsagLogin, Script, Sp, Step, Treatment};
 use super::environment::{Environment, Merchant};
 use super::nation::stand_in;
 
-/// The length of the shortest run of digits that may be a product code or a phone number.
-const CODE_DIGITS_MIN: usize = 4;
+/// The SMS commands that move no money, and change nothing that the clean-up leaves.
+const HARMLESS_COMMANDS: [Keyword; 7] = [
+    Keyword::Accounts,
+    Keyword::Balance,
+    Keyword::BankBalance,
+    Keyword::Freeze,
+    Keyword::Help,
+    Keyword::Statement,
+    Keyword::Unfreeze,
+];
 
 /// The most money that steps can move, in each way.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -57,7 +66,21 @@ pub(super) fn require(is_present: bool, key: &str, purpose: &str) -> Result<(), 
 }
 
 pub(super) fn require_sms(environment: &Environment) -> Result<(), String> {
-    require(environment.simulators.sms.is_some(), "simulators.sms", "read a subscriber's SMS")
+    let can_read = environment.simulators.sms.is_some() || environment.has_tester;
+    require(can_read, "simulators.sms or a terminal", "read a subscriber's SMS")
+}
+
+/// Returns `true` if an `sms` or a `call` only queries, freezes or unfreezes.
+fn is_harmless(step: &Step) -> bool {
+    let words: Vec<_> = step.argument(1).split_whitespace().collect();
+    match (step.keyword(), words.as_slice()) {
+        // The language; then balance, freeze or unfreeze.
+        ("call", ["1" | "2", "1" | "2" | "3", "{password}"]) => true,
+        ("sms", [command] | [command, "{password}"]) => {
+            HARMLESS_COMMANDS.iter().any(|keyword| keyword.usage().keywords.contains(command))
+        }
+        _ => false,
+    }
 }
 
 impl<'a> Planner<'a> {
@@ -86,6 +109,10 @@ impl<'a> Planner<'a> {
         let simulators = &environment.simulators;
         let code = subject.province;
         let staff = |permission| environment.staff(code, permission).map(drop);
+        let has_key = subject.merchant.is_some_and(|merchant| merchant.key.is_some());
+        if step.get("buyer").is_some() && !has_key {
+            staff(Permission::OrderReverse).map_err(|reason| format!("{reason}, to reverse the order afterwards"))?;
+        }
         match step.keyword() {
             "at" | "later" => {}
             // What these need depends on the accounts that the number has.
@@ -118,7 +145,6 @@ impl<'a> Planner<'a> {
             "confirm" | "see-sms" => require_sms(environment)?,
             "sp-charge" | "sp-reverse" | "sp-refund" | "award" => {
                 staff(if step.keyword() == "award" { Permission::AwardRead } else { Permission::OrderRead })?;
-                let has_key = subject.merchant.is_some_and(|merchant| merchant.key.is_some());
                 require(has_key, &format!("the key of a merchant of {code}"), "sign its requests")?;
             }
             "isag-charge" | "isag-reserve" => {
@@ -137,11 +163,8 @@ impl<'a> Planner<'a> {
             "see-award" | "see-pool" => staff(Permission::AwardRead)?,
 
             "sms" | "call" => {
-                let digits = step.argument(1).split(|letter: char| !letter.is_ascii_digit());
-                if step.argument(1).replace("{password}", "").contains('{')
-                    || digits.into_iter().any(|run| run.len() >= CODE_DIGITS_MIN)
-                {
-                    return Err("a free text may pay an amount that the run cannot state; use phone-order".to_owned());
+                if !is_harmless(step) {
+                    return Err("a free text may only query, freeze or unfreeze; buy with phone-order".to_owned());
                 }
                 if step.keyword() == "sms" { self.send_sms()? } else { self.call()? }
             }
@@ -207,7 +230,7 @@ impl<'a> Planner<'a> {
     }
 
     fn send_sms(&self) -> Result<(), String> {
-        require_sms(self.environment)?;
+        require(self.environment.simulators.sms.is_some(), "simulators.sms", "send a subscriber's SMS")?;
         require(!self.environment.keys.sms.is_empty(), "keys.sms", "send a subscriber's SMS")
     }
 
@@ -248,7 +271,7 @@ impl Budget {
     /// Returns the name, the amount and the fate of each way in which money moves.
     fn rows(self) -> [(&'static str, Money, &'static str); 5] {
         [
-            ("top-ups", self.top_ups, "cash is paid out again when the run closes a wallet that it has opened"),
+            ("top-ups", self.top_ups, "paid out when the run closes a wallet; a recharge and a borrowed wallet's stay"),
             ("payments", self.payments, "reversed afterwards, except bets and spent prizes"),
             ("transfers", self.transfers, "stay with the test number that receives them"),
             ("prize pools", self.prize_pools, "taken out again, less the prizes"),
@@ -290,7 +313,7 @@ pub(super) mod tests {
         steps.map(Step::keyword).collect()
     }
 
-    fn scenario(steps: &str) -> Script {
+    pub(in crate::accept) fn scenario(steps: &str) -> Script {
         let file = format!("steps = '''\n{steps}'''\ntopology.provinces = [\"44\"]");
         Script::from_scenario(&file).expect("valid steps")
     }
@@ -305,11 +328,31 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn fault_and_text_that_may_pay_a_stranger_are_skipped() {
-        let steps = "open a in=44\nsms a \"YE {password}\"\nsms a \"DG 440001 3.00 {password}\"\ncrash leader:44\n";
-        let script = planned(&Environment::parse(EXAMPLE).expect("the example"), scenario(steps));
-        assert_eq!(skipped(&script), ["sms", "crash"]);
-        assert_eq!(script.steps().nth(1).map(|step| &step.treatment), Some(&Treatment::Perform));
+    fn fault_and_text_that_may_pay_or_change_an_account_are_skipped() {
+        let environment = Environment::parse(EXAMPLE).expect("the example");
+        for (step, is_skipped) in [
+            ("crash leader:44", true),
+            ("sms a \"YE\"", false),
+            ("sms a \"DJ {password}\"", false),
+            ("sms a \"DG 440001 3.00 {password}\"", true),
+            ("sms a \"YHCZ 999 {password}\"", true),
+            ("sms a \"ZX {password}\"", true),
+            ("call a \"1 2 {password}\"", false),
+            ("call a \"1 6 2 999 {password}\"", true),
+        ] {
+            let script = planned(&environment, scenario(&format!("open a in=44\n{step}\n")));
+            assert_eq!(skipped(&script).len(), usize::from(is_skipped), "{step}");
+        }
+    }
+
+    #[test]
+    fn order_that_could_not_be_reversed_is_skipped() {
+        let steps = "admit shop in=44\nupload tea sp=shop price=3.00\nopen a in=44\norder o1 buyer=a product=tea\n";
+        let skipped_in =
+            |text: &str| skipped(&planned(&Environment::parse(text).expect("valid"), scenario(steps))).len();
+        let without_checker = EXAMPLE.replace("\"su\", roles = [\"service_2\"]", "\"su\", roles = [\"auditor\"]");
+        assert_eq!(skipped_in(&without_checker), 0);
+        assert_eq!(skipped_in(&without_checker.replace("\nkey = ", "\n# key = ")), 1);
     }
 
     #[test]

@@ -24,7 +24,7 @@ pub(super) struct Number {
     pub(super) home: ProvinceId,
     pub(super) accounts: BTreeMap<String, Account>,
     default_kind: String,
-    is_locked: bool,
+    pub(super) is_locked: bool,
     /// The position of the home province's log at the time of the read.
     pub(super) log_index: u64,
 }
@@ -184,9 +184,9 @@ impl Demand {
         let kind = opened_kind(step).or(step.get("kind")).or(step.get("account"));
         self.named_kinds.extend(kind.map(str::to_owned));
         if let Some(kind) = opened_kind(step) {
-            let has_limits = step.get("daily").or(step.get("per_payment")).is_some();
+            let has_terms = ["daily", "per_payment", "mode"].into_iter().any(|key| step.get(key).is_some());
             let is_first = !self.opens.iter().any(|opened| opened == kind);
-            if is_first && (case == CaseKind::Normal || has_limits || !step.may_succeed()) {
+            if is_first && (case == CaseKind::Normal || has_terms || !step.may_succeed()) {
                 self.new_kinds.insert(kind.to_owned());
             }
             if is_first && keyword != "bind" && step.may_succeed() {
@@ -273,6 +273,9 @@ fn adapt(environment: &Environment, demand: &Demand, number: &Number, script: &m
                         if step.keyword() == "bind" { Given::State } else { Given::Account(account.id.clone()) };
                     Treatment::Given(given, format!("{} has the {kind} account {}", number.msisdn, account.id))
                 }
+                None if step.get("password").is_some() && number.accounts.is_empty() && opened.is_empty() => {
+                    Treatment::Skip(format!("the wrong password would become that of {}", number.msisdn))
+                }
                 None => performed(require_opening(environment, home, &kind)),
             };
             if step.keyword() != "bind" && step.may_succeed() {
@@ -286,6 +289,8 @@ fn adapt(environment: &Environment, demand: &Demand, number: &Number, script: &m
             } else {
                 performed(require(has_agent, &format!("provinces.{home}.agent_token"), "top up a wallet"))
             };
+        } else if matches!(step.keyword(), "card" | "see-card") && number.open("bank").is_some() {
+            step.treatment = Treatment::Skip(format!("the run does not know the borrowed card of {}", number.msisdn));
         } else if runs_out_of_money(step) && surplus.is_positive() {
             step.treatment = Treatment::Skip(format!("the wallet of {} has too much money to run out", number.msisdn));
         } else if step.keyword() == "account" {
@@ -304,7 +309,7 @@ mod tests {
 
     use super::*;
     use crate::accept::environment::tests::EXAMPLE;
-    use crate::accept::needs::tests::{planned, skipped};
+    use crate::accept::needs::tests::{planned, scenario, skipped};
 
     /// Returns a number of `home` with accounts of these kinds, statuses and balances in yuan.
     fn number(last_digit: u64, home: &str, accounts: &[(&str, &str, i64)]) -> Number {
@@ -359,6 +364,21 @@ mod tests {
         for only in [used, borrowed] {
             let (script, numbers) = assigned("6.1.1", &[only]);
             assert_eq!((skipped(&script), numbers.len()), (vec!["open"], 1));
+        }
+    }
+
+    #[test]
+    fn step_that_would_set_a_wrong_password_or_miss_a_borrowed_card_is_skipped() {
+        let environment = Environment::parse(EXAMPLE).expect("the example");
+        let card = number(1, "44", &[("bank", "active", 0)]);
+        for (steps, number, expected) in [
+            ("open a in=44 password=wrong\n", number(1, "44", &[]), "open"),
+            ("bind a in=44\nconfirm-card a\nsee-card a change=0.00\n", card.clone(), "see-card"),
+            ("bind a in=44 mode=pre_freeze\nconfirm-card a\n", card, "bind"),
+        ] {
+            let mut script = planned(&environment, scenario(steps));
+            assign(&environment, &[number], &mut script);
+            assert_eq!(skipped(&script), [expected], "{steps}");
         }
     }
 

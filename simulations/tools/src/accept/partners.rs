@@ -8,22 +8,22 @@ use axum::middleware::{Next, from_fn};
 use axum::response::IntoResponse;
 use mpss_client::{Client, Request};
 use mpss_domain::{Money, Msisdn};
+use mpss_harness::launcher::TlsListener;
 use mpss_partners::sp::SpSimulator;
 use mpss_steps::{ExternalAccount, PartnerChange, UPP_OPENING_BALANCE, card_token};
 use serde_json::{Value, json};
-use tokio::sync::watch;
 
 use super::environment::Simulators;
 use super::nation::{Nation, items, text};
 use crate::command_line::Failure;
 use crate::demo::flows::sp_behaviour;
 
-/// The simulators of an environment. Dropping it stops the webhook listener.
+/// The simulators of an environment.
 pub(super) struct Partners<'a> {
     urls: &'a Simulators,
     client: Client,
-    /// The merchants that the run itself simulates, and the sender that keeps their listener open.
-    served: Option<(SpSimulator, watch::Sender<bool>)>,
+    /// The merchants that the run itself simulates.
+    served: Option<SpSimulator>,
 }
 
 impl<'a> Partners<'a> {
@@ -49,10 +49,23 @@ impl<'a> Partners<'a> {
                 let is_webhook = request.uri().path().starts_with("/sps/");
                 if is_webhook { next.run(request).await } else { StatusCode::NOT_FOUND.into_response() }
             });
-            let (end, ended) = watch::channel(false);
             let router = nation.recorder.tap_webhooks(sps.router()).layer(only_webhooks);
-            tokio::spawn(mpss_partners::serve(listener, router, ended));
-            served = Some((sps, end));
+            if let Some(path) = &nation.environment.webhook_certificate {
+                let invalid = |reason: String| {
+                    let remedy = "give a PEM file with the certificate, its chain and its key";
+                    Failure::usage(format!("webhook_certificate: {}: {reason}; {remedy}", path.display()))
+                };
+                let pem = std::fs::read(nation.environment.dir.join(path));
+                let pem = pem.map_err(|error| invalid(error.to_string()))?;
+                let listener = TlsListener::new(listener, &pem).map_err(|error| invalid(error.to_string()))?;
+                tokio::spawn(axum::serve(listener, router).into_future());
+            } else {
+                let listener =
+                    listener.set_nonblocking(true).and_then(|()| tokio::net::TcpListener::from_std(listener));
+                let listener = listener.map_err(|error| Failure::start(format!("webhook_listen: {error}")))?;
+                tokio::spawn(axum::serve(listener, router).into_future());
+            }
+            served = Some(sps);
         }
         Ok(Self { urls, client, served })
     }
@@ -62,7 +75,7 @@ impl<'a> Partners<'a> {
         let urls = self.urls;
         let (url, path, body) = match change {
             PartnerChange::Sp(sp, behaviour) => {
-                if let Some((sps, _)) = &self.served {
+                if let Some(sps) = &self.served {
                     sps.behave(&sp.name, sp_behaviour(*behaviour));
                 }
                 (&urls.sp, format!("/simulator/sps/{}", sp.name), json!(sp_behaviour(*behaviour)))

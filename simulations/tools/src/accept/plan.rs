@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mpss_domain::staff::Permission;
-use mpss_domain::{Money, ProvinceId};
+use mpss_domain::{Money, Msisdn, ProvinceId};
 use mpss_steps::{Given, Script, Step, Treatment};
 
 use super::nation::{Nation, amount};
@@ -23,8 +23,14 @@ pub(super) struct Plan {
 
 impl Plan {
     /// Plans a script to which [`needs::apply`](super::needs::apply) has been applied. It only reads. Among numbers
-    /// that fit equally well, `turn` selects, which spreads the daily limits on wrong passwords and codes.
-    pub(super) async fn make(nation: &Nation, script: &Script, turn: usize) -> Result<Self, String> {
+    /// that fit equally well, `turn` selects, which spreads the daily limits on wrong passwords and codes. It
+    /// uses no number of `unproven`.
+    pub(super) async fn make(
+        nation: &Nation,
+        script: &Script,
+        unproven: &BTreeSet<Msisdn>,
+        turn: usize,
+    ) -> Result<Self, String> {
         let mut script = script.clone();
         let mut candidates = Vec::new();
         for home in numbers::homes(&script) {
@@ -33,6 +39,7 @@ impl Plan {
                 candidates.push(Number::read(nation, home, number.0).await?);
             }
         }
+        candidates.retain(|number| !unproven.contains(&number.msisdn));
         let numbers = numbers::assign(&nation.environment, &candidates, &mut script);
         let mut earlier_orders = BTreeSet::new();
         for number in numbers.values().filter(|number| !number.accounts.is_empty()) {
@@ -79,6 +86,15 @@ impl Plan {
     /// Returns the steps that are not skipped.
     pub(super) fn active_steps(&self) -> impl Iterator<Item = &Step> {
         self.script.steps().filter(|step| !matches!(step.treatment, Treatment::Skip(_)))
+    }
+
+    /// Returns the total that these steps pay into the prize pool of a merchant.
+    pub(super) fn pool_payments(&self, merchant: &str) -> Money {
+        let is_admission =
+            |step: &&Step| matches!(&step.treatment, Treatment::Given(Given::Sp(sp), _) if sp.id == merchant);
+        let name = self.active_steps().find(is_admission).map(Step::name);
+        let payments = self.active_steps().filter(|step| step.keyword() == "fund-pool" && Some(step.name()) == name);
+        payments.filter_map(|step| step.amount("amount")).sum()
     }
 
     /// Returns the provinces that these steps name.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use mpss_client::{Request, Response};
 use mpss_domain::staff::Permission;
@@ -12,8 +12,8 @@ use mpss_partners::recorder::{Party, response_text};
 use mpss_routing::PeerReply;
 use mpss_runtime::{BoxFuture, Clock};
 use mpss_steps::{
-    ApiCall, Books, Caller, ExternalAccount, Fault, FaultPeriod, Message, Names, PartnerChange, Sp, TestBed, Timing,
-    UppOperationKind,
+    ApiCall, Books, Caller, ExternalAccount, Fault, FaultPeriod, Message, Names, PartnerChange, SmsQuestion, Sp,
+    TestBed, Timing, UppOperationKind,
 };
 use parking_lot::Mutex;
 use serde_json::json;
@@ -23,6 +23,7 @@ use super::nation::{Nation, POLL_INTERVAL, amount, items, text};
 use super::numbers::WALLET;
 use super::partners::Partners;
 use super::plan::Plan;
+use super::terminal::Tester;
 use crate::demo::flows::recorded_messages;
 
 /// The error of an operation whose steps the plan skips.
@@ -44,12 +45,15 @@ pub(super) struct Changes {
     pub(super) wallets: BTreeMap<String, Msisdn>,
     /// The wallet and the amount of each top-up in cash, by its id.
     pub(super) cash: BTreeMap<String, (String, Money)>,
+    /// The requests whose outcome is unknown, by their idempotency keys.
+    pub(super) undecided: BTreeMap<String, ApiCall>,
 }
 
 pub(super) struct DeployedTestBed<'a> {
     nation: &'a Nation,
     partners: &'a Partners<'a>,
     plan: &'a Plan,
+    tester: Option<&'a Tester>,
     is_interrupted: &'a AtomicBool,
     run_id: String,
     line: AtomicUsize,
@@ -65,6 +69,7 @@ impl<'a> DeployedTestBed<'a> {
         nation: &'a Nation,
         partners: &'a Partners<'a>,
         plan: &'a Plan,
+        tester: Option<&'a Tester>,
         is_interrupted: &'a AtomicBool,
     ) -> Result<Self, String> {
         let mut earlier_sms = BTreeSet::new();
@@ -84,6 +89,7 @@ impl<'a> DeployedTestBed<'a> {
             nation,
             partners,
             plan,
+            tester,
             is_interrupted,
             run_id,
             line,
@@ -93,7 +99,16 @@ impl<'a> DeployedTestBed<'a> {
         })
     }
 
-    pub(super) fn into_changes(self) -> Changes {
+    /// Returns what the flow has changed. First repeats each request whose outcome is unknown: it may have been applied,
+    /// or may still be after the clean-up.
+    pub(super) async fn into_changes(self) -> Changes {
+        let deadline = Instant::now() + self.nation.step_timeout();
+        loop {
+            let next = self.changes.lock().undecided.values().next().cloned();
+            let Some(call) = next.filter(|_| Instant::now() < deadline) else { break };
+            Box::pin(self.send_and_note(call)).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
         self.changes.into_inner()
     }
 
@@ -113,10 +128,20 @@ impl<'a> DeployedTestBed<'a> {
         }
         let province = call.province;
         let caller = call.caller.clone();
-        let reply = self.nation.send(call).await?;
+        let reply = self.nation.send(call.clone()).await;
 
-        let response = Response::from(reply.clone());
         let mut changes = self.changes.lock();
+        if let Some(key) = call.request.key.clone() {
+            match reply.as_ref().map(|reply| reply.status) {
+                // This attempt was not applied. An operation with a checker may be half done.
+                Some(401 | 429) => {}
+                Some(503) if caller != Caller::Staff => {}
+                None | Some(500..) => drop(changes.undecided.insert(key, call)),
+                Some(_) => drop(changes.undecided.remove(&key)),
+            }
+        }
+        let reply = reply?;
+        let response = Response::from(reply.clone());
         if is_upload && response.is_success() {
             changes.products.insert(response.text("product_id").to_owned(), province);
         }
@@ -220,12 +245,18 @@ impl TestBed for DeployedTestBed<'_> {
         Box::pin(async move {
             self.nation.recorder.message(Party::Subscriber, Party::Smsc, text);
             let request = Request::post("/v1/sms/inbound", json!({ "from": from.to_string(), "text": text }));
-            match self.nation.send_as_smsc(home, request).await {
-                Some(reply) if (400..429).contains(&reply.status) => {
-                    Err(format!("the node rejects the SMS: {}", response_text(reply.status, &reply.body)))
+            let deadline = Instant::now() + self.nation.step_timeout();
+            loop {
+                match self.nation.send_as_smsc(home, request.clone()).await {
+                    Some(reply) if reply.status < 300 => return Ok(()),
+                    Some(reply) if reply.status < 429 => {
+                        return Err(format!("the node rejects the SMS: {}", response_text(reply.status, &reply.body)));
+                    }
+                    _ if Instant::now() > deadline || self.is_interrupted() => {
+                        return Err(format!("province {home} has not acknowledged the SMS"));
+                    }
+                    _ => tokio::time::sleep(POLL_INTERVAL).await,
                 }
-                // An SMS may be lost.
-                _ => Ok(()),
             }
         })
     }
@@ -235,6 +266,10 @@ impl TestBed for DeployedTestBed<'_> {
             let inbox = self.partners.inbox(to).await.unwrap_or_default().into_iter();
             inbox.filter(|(id, _)| !self.earlier_sms.contains(id)).map(|(_, text)| text).collect()
         })
+    }
+
+    fn ask_tester(&self, to: Msisdn, question: SmsQuestion) -> Option<BoxFuture<'_, Result<String, String>>> {
+        Some(Box::pin(self.tester?.ask(to, question, self.is_interrupted)))
     }
 
     fn change_partner(&self, change: PartnerChange) -> BoxFuture<'_, Result<(), String>> {

@@ -48,7 +48,7 @@ pub(super) enum Subcommand {
     /// The environment file names the nodes, the staff's credentials, and the test numbers and merchants; the run uses
     /// no others. It first states how much money it moves, and returns what it can after each flow, also after a
     /// failure or Ctrl-C. A step that it cannot perform is skipped with the reason, and its flow does not pass. Exits 1
-    /// if a step fails, the run is interrupted, or nothing beyond a set-up is performed.
+    /// if a step or a clean-up fails, the run is interrupted, or nothing beyond a set-up is performed.
     Accept(AcceptArguments),
     /// Benchmark one province on this machine: purchases per second
     ///
