@@ -89,7 +89,7 @@ spec:
         {{- end }}
         {{- with .Values.quarantine.entry }}
         - name: quarantine
-          args: {{ list "quarantine" "--entry" (int64 . | toString) "--reason" (required "quarantine.reason is needed for the audit log" $.Values.quarantine.reason) | toJson }}
+          args: {{ list "data" "quarantine" "--entry" (int64 . | toString) "--reason" (required "quarantine.reason is needed for the audit log" $.Values.quarantine.reason) | toJson }}
           {{- include "mpss.container" $ | nindent 10 }}
           volumeMounts:
             {{- with $.Values.secrets.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}

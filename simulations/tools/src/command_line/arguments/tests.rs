@@ -52,6 +52,22 @@ fn every_subcommand_parses() {
     }
 }
 
+/// Only the full tier runs the chart, and a pod runs its commands of recovery only during an incident.
+#[test]
+fn containers_of_the_helm_chart_run_existing_subcommands() {
+    let chart = include_str!("../../../../../deploy/helm/mpss/templates/statefulset.yaml");
+    let lists: Vec<&str> = chart.lines().filter_map(|line| line.trim().strip_prefix("args: ")).collect();
+    assert_eq!(lists.len(), 4);
+    for list in lists {
+        let words = list.split([' ', ',', '"', '[', ']', '{', '(']);
+        let mut words = words.filter(|word| !["", "concat", "list"].contains(word));
+        let mut command = &server::Arguments::command();
+        while command.is_subcommand_required_set() {
+            command = command.find_subcommand(words.next().expect(list)).expect(list);
+        }
+    }
+}
+
 #[test]
 fn usage_error_exits_2_and_names_the_flag() {
     for (line, named) in [
