@@ -270,7 +270,7 @@ def test_image_runs_a_healthy_node_without_root_on_a_read_only_root(container):
     options = [*CONFINED, f"--volume={container}-etc:/etc/mpss", f"--volume={container}-data:/var/lib/mpss"]
     for line in (INIT, INSTALL):
         run(*PODMAN, "run", "--rm", *options, IMAGE, *line.format(directory="/var/lib/mpss/gd", network="127.0.0").split())
-    run(*PODMAN, "run", "--rm", *options, IMAGE, "health", codes=(1,))
+    run(*PODMAN, "run", "--rm", *options, IMAGE, "node", "health", codes=(1,))
 
     run(*PODMAN, "run", "--detach", "--name", container, *options, IMAGE)
     until("the health check passes", TIMEOUT, lambda: subprocess.run([*PODMAN, "healthcheck", "run", container]).returncode == 0)

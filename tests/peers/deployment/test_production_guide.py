@@ -196,10 +196,13 @@ class Reader(transcript.Reader):
     def approve(self, name, request, link):
         pages = self.console(name, link[: link.index("/", len("https://"))])
         page = self.submit(pages, link[link.index("/", len("https://")) :])
-        form = re.search(rf'<form[^>]* action="([^"]*/{request}(?:/review)?)"(.*?)</form>', page, re.DOTALL)
+        forms = re.finditer(r'<form[^>]* action="([^"]*)"(.*?)</form>', page, re.DOTALL)
+        form = next((form for form in forms if request in form[0]), None)
         assert form, f"{link} has no form for {request}"
-        hidden = dict(re.findall(r'type="hidden" name="(\w+)" value="(.*?)"', form[2]))
-        self.decided = self.submit(pages, form[1], decision="approve", **hidden)
+        hidden = {name: html.unescape(value) for name, value in re.findall(r'type="hidden" name="(\w+)" value="(.*?)"', form[2])}
+        # A product's form approves it; that of a change has two buttons.
+        button = {"decision": "approve"} if 'name="decision"' in form[2] else {}
+        self.decided = self.submit(pages, html.unescape(form[1]), **hidden | button)
 
     def request_and_approve(self, url, maker, checker, path, **form):
         page = self.submit(self.console(maker, url), path, **form)
