@@ -42,6 +42,7 @@ impl PeerTap {
         Self { transport, taps, sender, undecided: Mutex::default() }
     }
 
+    /// A cut loses the request or the response, as a network does, so the caller times out without knowing which.
     fn send(
         &self,
         province: ProvinceId,
@@ -49,10 +50,18 @@ impl PeerTap {
         call: PeerCall,
         deadline: Duration,
     ) -> BoxFuture<'_, Result<PeerReply, PeerError>> {
-        if self.taps.cut_off.lock().iter().any(|cut_off| [self.sender, province].contains(cut_off)) {
-            return Box::pin(std::future::ready(Err(PeerError::Unreachable(province))));
-        }
-        self.transport.call(province, api, call, deadline)
+        let is_cut = move || self.taps.cut_off.lock().iter().any(|cut_off| [self.sender, province].contains(cut_off));
+        Box::pin(async move {
+            let timeout = tokio::time::Instant::now() + deadline;
+            if !is_cut() {
+                let result = self.transport.call(province, api, call, deadline).await;
+                if !is_cut() {
+                    return result;
+                }
+            }
+            tokio::time::sleep_until(timeout).await;
+            Err(PeerError::Unknown(province))
+        })
     }
 }
 
