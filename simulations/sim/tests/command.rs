@@ -237,6 +237,24 @@ fn races_have_their_expected_results() {
 }
 
 #[test]
+fn fault_that_has_no_effect_in_its_case_fails_its_step() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("mine.toml").display().to_string();
+    let set_up = "open wang in=51\nopen li in=44\ntop-up wang amount=5.00\ncase normal \"a\" \"b\"";
+    let transfer = "transfer t1 payer=wang payee=li amount=1.00";
+    for (steps, reason) in [
+        (format!("drop transfer\ncase normal \"c\" \"d\"\n{transfer}"), "no transfer was sent"),
+        (format!("cut 44 for=1s\nduplicate transfer\n{transfer}"), "transfer has not arrived twice"),
+    ] {
+        let topology = "[topology]\nprovinces = [\"44\", \"51\"]\nreplicas = 1";
+        std::fs::write(&file, format!("steps = '''\n{set_up}\n{steps}\n'''\n{topology}\n")).expect("written");
+        let output = simulate(&["run", &file]);
+        let report = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.code() == Some(1) && report.contains(reason), "{report}");
+    }
+}
+
+#[test]
 fn reversal_that_overtakes_its_payment_detects_a_late_debit() {
     passes(&["run", "overtaking"]);
     let output = simulate(&["run", "overtaking", "--mutant=late-debit-revives"]);

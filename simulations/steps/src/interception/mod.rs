@@ -103,6 +103,8 @@ struct ActiveRule {
     /// The number of messages that it has selected, including those that it has not hit.
     selected: u32,
     hits: u32,
+    /// The number of requests that it has duplicated and whose two copies have got a response.
+    duplicates: u32,
     /// The times of its first and last effect, in ms.
     period: Option<(u64, u64)>,
     has_ended: bool,
@@ -117,6 +119,8 @@ struct State {
     start_ms: u64,
     rules: Vec<ActiveRule>,
     outages: Vec<(Party, FaultPeriod)>,
+    /// The provinces that are cut off, each with the end of its cut if that is known.
+    cuts: Vec<(Party, Option<Instant>)>,
     messages: Vec<NamedMessage>,
     /// The line of the last [mark](Interceptor::mark).
     line: usize,
@@ -129,6 +133,8 @@ struct Fate {
     number: usize,
     /// The action of the rule or outage that has hit it, apart from triggers.
     action: Option<Action>,
+    /// The rule of that action.
+    rule: Option<RuleId>,
     /// The releases that it waits for.
     holds: Vec<oneshot::Receiver<Ticket>>,
     /// The release that its copy waits for.
@@ -144,6 +150,12 @@ impl State {
         self.outages.iter().any(|(down, period)| down == partner && period.to_ms.is_none())
     }
 
+    fn is_cut(&self, Route { from, to, .. }: &Route) -> bool {
+        let is_between_provinces = matches!((from, to), (Party::Node { .. }, Party::Node { .. }));
+        let lasting = self.cuts.iter().filter(|(_, end)| end.is_none_or(|end| Instant::now() < end));
+        is_between_provinces && lasting.map(|(province, _)| province).any(|province| [from, to].contains(&province))
+    }
+
     /// Records a request, or the response to request number `request`, and applies the first `rules` to it.
     fn send(&mut self, route: &Route, request: Option<usize>, rules: usize) -> Fate {
         let Route { kind, from, to } = route.clone();
@@ -152,9 +164,9 @@ impl State {
         let action = (!name.is_response && self.is_down(&to)).then_some(Action::Drop);
         let mut fate = Fate { number: self.messages.len(), action, ..Fate::default() };
         let request = request.unwrap_or(fate.number);
-        for active in self.rules.iter_mut().take(rules).filter(|active| !active.has_ended) {
+        for (id, active) in self.rules.iter_mut().enumerate().take(rules).filter(|(_, active)| !active.has_ended) {
             if active.rule.selector.selects(name, &from, &to) {
-                active.apply(&mut fate, sent_ms);
+                active.apply(RuleId(id), &mut fate, sent_ms);
             }
         }
         let is_hit = fate.action.is_some();
@@ -164,7 +176,7 @@ impl State {
 }
 
 impl ActiveRule {
-    fn apply(&mut self, fate: &mut Fate, now_ms: u64) {
+    fn apply(&mut self, id: RuleId, fate: &mut Fate, now_ms: u64) {
         let Rule { action, skip, times, .. } = self.rule;
         self.selected = self.selected.saturating_add(1);
         let is_taken = fate.action.is_some() && action != Action::Trigger;
@@ -175,6 +187,7 @@ impl ActiveRule {
         self.period.get_or_insert((now_ms, now_ms)).1 = now_ms;
         if action != Action::Trigger {
             fate.action = Some(action);
+            fate.rule = Some(id);
         }
         let number = fate.number;
         let mut hold = || {
@@ -218,6 +231,7 @@ impl Interceptor {
             start_ms: now_ms,
             rules: Vec::new(),
             outages: Vec::new(),
+            cuts: Vec::new(),
             messages: Vec::new(),
             line: 0,
         }));
@@ -230,8 +244,15 @@ impl Interceptor {
             let (from_ms, to_ms) = active.period.filter(|_| active.rule.action != Action::Trigger)?;
             Some(FaultPeriod { from_ms, to_ms: Some(to_ms), text: active.rule.text })
         };
-        let outages = state.outages.into_iter().map(|(_, period)| period);
-        (state.messages, state.rules.into_iter().filter_map(period).chain(outages).collect())
+        let outages = state.outages.into_iter().map(|(partner, mut period)| {
+            let during = period.from_ms..=period.to_ms.unwrap_or(u64::MAX);
+            if !state.messages.iter().any(|message| message.to == partner && during.contains(&message.sent_ms)) {
+                period.text.push_str(" (no request was sent to it meanwhile)");
+            }
+            period
+        });
+        let periods = state.rules.into_iter().filter_map(period).chain(outages).collect();
+        (state.messages, periods)
     }
 
     fn change<R: Default>(&self, change: impl FnOnce(&mut State) -> R) -> R {
@@ -258,7 +279,15 @@ impl Interceptor {
     pub(crate) fn add(&self, rule: Rule) -> RuleId {
         RuleId(self.change(|state| {
             let held = Vec::new();
-            state.rules.push(ActiveRule { rule, selected: 0, hits: 0, period: None, has_ended: false, held });
+            state.rules.push(ActiveRule {
+                rule,
+                selected: 0,
+                hits: 0,
+                duplicates: 0,
+                period: None,
+                has_ended: false,
+                held,
+            });
             state.rules.len() - 1
         }))
     }
@@ -269,6 +298,12 @@ impl Interceptor {
             state.outages.push((partner, FaultPeriod { from_ms: state.now_ms(), to_ms: None, text }));
             state.outages.len() - 1
         }))
+    }
+
+    /// Notes that the test bed cuts `province` off, for `lasts` or until [`Self::end_begun`]. A held response waits at
+    /// the requester, where the test bed's network can no longer lose it.
+    pub(crate) fn note_cut(&self, province: ProvinceId, lasts: Option<Duration>) {
+        self.change(|state| state.cuts.push((Party::province(province), lasts.map(|lasts| Instant::now() + lasts))));
     }
 
     /// Ends one outage, or all.
@@ -287,6 +322,11 @@ impl Interceptor {
     pub(crate) async fn has_hit(&self, id: RuleId, count: u32) -> bool {
         self.wait_for(|state| state.rules[id.0].hits >= count || state.rules[id.0].has_ended).await;
         self.is(|state| state.rules[id.0].hits >= count)
+    }
+
+    /// Waits until both copies of `count` requests that a rule has duplicated have got a response.
+    pub(crate) async fn duplicated(&self, id: RuleId, count: u32) {
+        self.wait_for(|state| state.rules[id.0].duplicates >= count).await;
     }
 
     /// Waits until a rule has ended.
@@ -309,8 +349,9 @@ impl Interceptor {
         self.end_where(|id, _| ids.contains(&id)).await
     }
 
-    /// Like [`Self::end`], for the outages and for all rules that have hit a message, except `kept`.
+    /// Like [`Self::end`], for the outages, the cuts and all rules that have hit a message, except `kept`.
     pub(crate) async fn end_begun(&self, kept: &[RuleId]) {
+        self.change(|state| state.cuts.clear());
         self.end_outages(None);
         self.end_where(|id, active| active.hits > 0 && !kept.contains(&id)).await;
     }
@@ -396,15 +437,28 @@ impl Interceptor {
             Some(Action::Duplicate) => join(send(), send().map(Result::ok)).await,
             _ => (send().await, None),
         };
+        let has_arrived = result.is_ok();
+        let count_duplicate = || {
+            if let Some(RuleId(id)) = request.rule.filter(|_| has_arrived) {
+                self.change(|state| state.rules[id].duplicates += 1);
+            }
+        };
+        if copy.is_some() {
+            count_duplicate();
+        }
         let mut response = Fate::default();
-        if result.is_ok() {
+        if has_arrived {
             response = self.change(|state| state.send(&route, Some(request.number), rules));
             confirm(tickets);
         } else {
             drop(tickets);
         }
         let respond = async {
-            confirm(join_all(response.holds).await);
+            let tickets = join_all(response.holds).await;
+            if !tickets.is_empty() && self.is(|state| state.is_cut(&route)) {
+                return;
+            }
+            confirm(tickets);
             if response.action != Some(Action::Drop)
                 && let Err(Ok(unwanted)) = sender.send(result)
             {
@@ -418,6 +472,7 @@ impl Interceptor {
             if !is_down()
                 && let Ok(response) = send().await
             {
+                count_duplicate();
                 confirm([ticket]);
                 late(response);
             }

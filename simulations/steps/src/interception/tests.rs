@@ -104,6 +104,27 @@ async fn outage_executes_no_request_to_its_partner() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn outage_without_a_request_says_so() {
+    let (link, _) = Link::with(rule(PAYMENT, Action::Hold, None));
+    link.interceptor.begin_outage(Party::Bank, "bank".to_owned());
+    link.interceptor.begin_outage(Party::Ismp, "ismp".to_owned());
+    link.send_to(Party::Bank, 1).await;
+    let texts: Vec<String> = link.interceptor.finish().1.into_iter().map(|period| period.text).collect();
+    assert_eq!(texts, ["bank", "ismp (no request was sent to it meanwhile)"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn held_response_is_lost_if_it_is_released_during_a_cut() {
+    for (cut, lasts, arrived) in [(51, None, 0), (44, Some(TIMEOUT * 2), 0), (51, Some(TIMEOUT / 2), 1), (11, None, 1)]
+    {
+        let (link, id) = Link::with(rule(RESPONSE, Action::Hold, None));
+        link.interceptor.note_cut(province(cut), lasts);
+        link.send(1).await;
+        assert_eq!((link.interceptor.end(&[id]).await, link.late.lock().len()), (arrived, arrived), "{cut} {lasts:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn rule_for_responses_hits_that_of_a_request_which_is_released_later() {
     let (link, held) = Link::with(rule(PAYMENT, Action::Hold, None));
     link.send(1).await;

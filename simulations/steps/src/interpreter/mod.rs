@@ -93,6 +93,8 @@ struct Interpreter<'a> {
     holds: Vec<(&'a Step, RuleId)>,
     /// The rules that hold messages for a time.
     delays: Vec<RuleId>,
+    /// The steps that duplicate requests, with their rules.
+    duplicates: Vec<(&'a Step, RuleId)>,
     /// The day of the last `close-day`.
     closed_day: Option<BusinessDay>,
     /// `true` if the last step was a request that was accepted.
@@ -155,6 +157,7 @@ impl<'a> Interpreter<'a> {
             reported: BTreeMap::new(),
             holds: Vec::new(),
             delays: Vec::new(),
+            duplicates: Vec::new(),
             closed_day: None,
             was_accepted: false,
         }

@@ -14,7 +14,7 @@ use super::{Interpreter, Verdict};
 use crate::interception::{Action, Carriage, MessageKind, MessageName, Route, Rule, RuleId, Selector};
 use crate::result::Party;
 use crate::script::step::Step;
-use crate::test_bed::{ApiCall, Caller};
+use crate::test_bed::{ApiCall, Caller, Fault};
 
 /// The time after which the sender of a step's request tries again, if a rule has held or dropped it.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
@@ -85,6 +85,9 @@ impl<'a> Interpreter<'a> {
             (Action::Hold | Action::DuplicateLate, None) => self.holds.push((step, id)),
             _ => {}
         }
+        if matches!(action, Action::Duplicate | Action::DuplicateLate) {
+            self.duplicates.push((step, id));
+        }
         let this = self.clone();
         self.background.spawn(async move {
             if !this.interceptor.has_hit(id, 1).await {
@@ -115,6 +118,9 @@ impl<'a> Interpreter<'a> {
     pub(super) async fn start_fault(&self, step: &Step) -> Result<(), String> {
         let lasts = step.duration("for");
         if let Some(fault) = step.fault() {
+            if let Fault::Cut(province) = fault {
+                self.interceptor.note_cut(province, lasts);
+            }
             return self.bed.inject(fault, lasts).await;
         }
         let partner = match step.name() {

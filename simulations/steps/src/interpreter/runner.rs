@@ -11,7 +11,7 @@ use mpss_runtime::BoxFuture;
 use tokio::sync::{mpsc, oneshot};
 
 use super::{Interpreter, Verdict, expectation, handset};
-use crate::result::{CaseResult, RunResult, StepResult, StepStatus};
+use crate::result::{CaseKind, CaseResult, RunResult, StepResult, StepStatus};
 use crate::script::step::Step;
 use crate::script::{Script, Treatment};
 use crate::test_bed::TestBed;
@@ -99,7 +99,12 @@ impl<'a> Runner<'a> {
                     Box::pin(self.run_step(&case.steps[position..])).await;
                 }
             }
-            if self.has_failed || index + 1 == script.cases.len() {
+            let is_last = index + 1 == script.cases.len();
+            // A fault of the set-up may wait for a message of the first case.
+            if case.kind != CaseKind::SetUp || is_last || self.has_failed {
+                Box::pin(self.await_armed_faults()).await;
+            }
+            if self.has_failed || is_last {
                 Box::pin(self.end_background_work()).await;
             }
             bed.settle().await;
@@ -199,29 +204,51 @@ impl<'a> Runner<'a> {
         accepted
     }
 
-    /// Fails a fault that has not met its message, because the script has then not tested what it states. Afterwards
-    /// lets the delays run out, and releases all messages.
-    async fn end_background_work(&mut self) {
+    /// Fails a fault that does not meet its message, because the case has then not tested what it states.
+    async fn await_armed_faults(&mut self) {
         for (step, begun) in std::mem::take(&mut self.armed) {
-            let timeout = if self.has_failed { Duration::ZERO } else { self.interpreter.bed.timing().step_timeout };
-            let result = self.interpreter.within(timeout, begun).await.and_then(Result::ok);
-            let Err(reason) = result.unwrap_or_else(|| Err(super::races::never_sent(step))) else { continue };
-            // After another failure, the message may just not have been due yet.
-            let status = if self.has_failed { StepStatus::Skipped } else { StepStatus::Failed };
-            self.has_failed = true;
-            let row = self.row(step);
-            row.status = status;
-            row.actual = reason;
+            let result = self.interpreter.within(self.patience(), begun).await.and_then(Result::ok);
+            if let Err(reason) = result.unwrap_or_else(|| Err(super::races::never_sent(step))) {
+                self.fail_fault(step, reason);
+            }
         }
-        let Interpreter { bed, interceptor, delays, .. } = &self.interpreter;
+    }
+
+    /// Lets the delays run out, releases all messages, and fails a `duplicate` whose request has not arrived twice.
+    async fn end_background_work(&mut self) {
+        let bed = self.interpreter.bed;
+        let interceptor = self.interpreter.interceptor.clone();
         if !self.has_failed && !bed.is_interrupted() {
-            for id in delays {
+            for id in &self.interpreter.delays {
                 interceptor.ended(*id).await;
             }
         }
         // A paused sender keeps its messages until the test bed resumes it.
         self.interpreter.within(bed.timing().step_timeout, interceptor.end_all()).await;
         self.join().await;
+        for (step, id) in std::mem::take(&mut self.interpreter.duplicates) {
+            let arrived = interceptor.duplicated(id, step.count("times").unwrap_or(1));
+            if self.row(step).status == StepStatus::Passed
+                && self.interpreter.within(self.patience(), arrived).await.is_none()
+            {
+                let cause = "its sender has crashed, or its receiver was unreachable";
+                self.fail_fault(step, format!("{} has not arrived twice: {cause}", step.name()));
+            }
+        }
+    }
+
+    /// Returns the time for which a fault may still wait for its message.
+    fn patience(&self) -> Duration {
+        if self.has_failed { Duration::ZERO } else { self.interpreter.bed.timing().step_timeout }
+    }
+
+    fn fail_fault(&mut self, step: &Step, reason: String) {
+        // After another failure, the message may just not have been due yet.
+        let status = if self.has_failed { StepStatus::Skipped } else { StepStatus::Failed };
+        self.has_failed = true;
+        let row = self.row(step);
+        row.status = status;
+        row.actual = reason;
     }
 }
 

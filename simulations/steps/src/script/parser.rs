@@ -1,6 +1,7 @@
 //! Parses steps line by line, and collects every mistake that shows without running them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use mpss_domain::{LedgerAccount, ProvinceId, RailName, Refusal};
 use mpss_http::ErrorCode;
@@ -17,6 +18,8 @@ use crate::test_bed::NodeTarget;
 pub(crate) const PASSWORD_PLACEHOLDER: &str = "password";
 /// The maximum length of a name, which becomes part of host names and titles.
 const NAME_CHARS_MAX: usize = 20;
+/// The maximum duration. A run waits for it, also on virtual time, so a longer one is a typing error.
+const DURATION_MAX: Duration = Duration::from_secs(100 * 3_600);
 /// The maximum number of error codes that are suggested for an unknown one.
 const SUGGESTIONS_MAX: usize = 8;
 
@@ -221,8 +224,13 @@ impl<'a> Parser<'a> {
             Type::SignedAmount => {
                 require(step::amount(value).is_some(), "write yuan with two decimals, such as 12.50 or -12.50")
             }
-            Type::Duration => require(step::duration(value).is_some(), "write a duration such as 500ms, 12s, 5m or 2h"),
-            Type::Count => require(value.parse::<u32>().is_ok_and(|count| count > 0), "write a whole number from 1"),
+            Type::Duration => require(
+                step::duration(value).is_some_and(|duration| duration <= DURATION_MAX),
+                "write a duration such as 500ms, 12s, 5m or 2h, of at most 100h",
+            ),
+            Type::Count => {
+                require(value.parse::<u32>().is_ok_and(|count| count > 0), "write a whole number from 1 to 4294967295")
+            }
             Type::Counts => require(
                 value.split('|').all(|count| count.parse::<u32>().is_ok_and(|number| number.to_string() == count)),
                 "write a whole number, or several such as 1|2",

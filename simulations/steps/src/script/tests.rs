@@ -40,6 +40,7 @@ fn mistake_is_reported_once_with_its_remedy() {
         ("top-up alice bob amount=1.00", "top-up takes 1 argument without a key, not 2"),
         ("reverse o1 -> refused insufficient_money", "similar codes: insufficient_funds"),
         ("reverse o1 -> maybe", "use ok, unknown, or refused and a code"),
+        ("hold payment for=101h", "for=101h: write a duration such as 500ms, 12s, 5m or 2h, of at most 100h"),
         ("account alice balance=1.00 within=soon", "within=soon: write a duration"),
         ("account alice kind=bank status=active", "alice has no such account"),
         ("confirm-card alice", "alice has no card"),
