@@ -9,7 +9,7 @@ use mpss_steps::FLOWS;
 use mpss_steps::report::party_name;
 
 use super::arguments::ScenarioOptions;
-use super::ending::Ending;
+use super::ending::{Ending, quoted};
 use super::progress::{Progress, real_time};
 use super::seeds::Seeds;
 use super::shrink::{self, FailingRun};
@@ -124,7 +124,7 @@ impl ExploreArguments {
     }
 
     fn command(&self, subcommand: &str, options: &ScenarioOptions, scenario: &Scenario) -> String {
-        let arguments = options.arguments().join(" ");
+        let arguments = options.shell_words();
         format!("mpss-sim {subcommand} {arguments} --seed={}{}", self.seed(scenario), self.mutant_option())
     }
 
@@ -208,7 +208,7 @@ impl ExploreArguments {
                 shrink::minimize(failing)?.ok_or("a violation does not repeat, which is a bug in the simulator")?.text;
             let file = self.shrink_to.join(format!("{}-violation-{}.toml", base.name, done.len() + 1));
             outputs::write("--shrink-to", Some(&file), || text.clone())?;
-            let command = format!("mpss-sim run {}{}", file.display(), self.mutant_option());
+            let command = format!("mpss-sim run {}{}", quoted(&file.to_string_lossy()), self.mutant_option());
             let cause = format!("{}, {}", base.name, trial.variant.describe());
             done.push(Reproduction { property: trial.property.clone(), cause, text, command });
         }
@@ -216,7 +216,7 @@ impl ExploreArguments {
     }
 }
 
-const LEGEND: &str = "✓ every step as expected   ≈ a step had another result, and the money is right   ✕ violated";
+const LEGEND: &str = "✓ every step as expected   ≈ a step had another result, and every property holds   ✕ violated";
 
 /// Returns one row for each request, with the outcome of each fault.
 fn requests_table(exploration: &Exploration) -> Table {

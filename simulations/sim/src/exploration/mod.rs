@@ -10,6 +10,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::record::{Record, RunResult};
 use crate::scenario::Scenario;
+use crate::tally::OMITTED_PREFIX;
 
 #[cfg(test)]
 mod tests;
@@ -225,7 +226,7 @@ impl Trial {
         let violation = record.ok().and_then(|record| record.violations.first());
         let missed =
             steps.and_then(|steps| steps.steps().find(|step| step.line == 0 && step.status != StepStatus::Passed));
-        let (outcome, detail) = match (record, violation, missed.or(steps.and_then(StepResults::failed_step))) {
+        let (outcome, mut detail) = match (record, violation, missed.or(steps.and_then(StepResults::failed_step))) {
             (Err(reason), ..) => (Outcome::Inconclusive, reason.to_owned()),
             (Ok(record), Some(first), _) => {
                 let outcome =
@@ -236,6 +237,10 @@ impl Trial {
             (_, _, Some(step)) => (Outcome::Different, format!("line {}, {}: {}", step.line, step.text, step.actual)),
             (_, _, None) => (Outcome::Same, String::new()),
         };
+        if outcome == Outcome::Different {
+            let omitted = record.iter().flat_map(|record| record.counts.keys());
+            detail.extend(omitted.filter(|name| name.starts_with(OMITTED_PREFIX)).map(|name| format!("; {name}")));
+        }
         let property = violation.map(|first| first.property.clone()).unwrap_or_default();
         let messages = steps.map(|steps| steps.named_messages.clone()).unwrap_or_default();
         Self { variant, outcome, property, detail, messages }
@@ -331,6 +336,13 @@ impl Exploration {
         self.classify(&self.baseline.named_messages).iter().filter(|(_, omission)| *omission == Some(reason)).count()
     }
 
+    /// Returns the number of explored requests and responses that get no fault, because a step already hits them.
+    fn already_hit(&self) -> usize {
+        let requests = self.requests();
+        let messages = self.baseline.named_messages.iter();
+        messages.filter(|message| message.is_hit && requests.contains(&message.request)).count()
+    }
+
     /// Returns the variants with one fault.
     #[must_use]
     pub fn single_variants(&self) -> Vec<Variant> {
@@ -394,8 +406,10 @@ pub fn not_covered(explorations: &[Exploration]) -> Vec<String> {
     let pairs = possible - sum(&|one| one.pairs.len());
     let missed = sum(&|one| one.count(Outcome::Missed));
     let different = sum(&|one| one.count(Outcome::Different));
+    let hit = sum(&Exploration::already_hit);
     let sentences = [
         (omitted.len(), format!("{}; --all includes them", omitted.join(", "))),
+        (hit, format!("other faults at {hit} messages that a step already hits")),
         (unrun, format!("{unrun} single faults, and the pairs, after the first violation")),
         (pairs, format!("{pairs} of {possible} pairs of faults; --pairs sets the budget")),
         (missed, format!("{missed} faults that met no message")),

@@ -70,7 +70,9 @@ fn requests_that_are_left_out_are_counted_unless_all_are_explored() {
 fn message_that_a_step_already_hits_gets_no_fault() {
     let mut baseline = results(&[(4, "payment")]);
     baseline.named_messages[0].is_hit = true;
-    let variants = Exploration::new(baseline, false).single_variants();
+    let exploration = Exploration::new(baseline, false);
+    let variants = exploration.single_variants();
+    assert_eq!(not_covered(&[exploration])[0], "other faults at 1 messages that a step already hits");
     assert!(variants.len() == 3 && variants.iter().all(|variant| variant.added[0].fault.hits_response()));
 }
 

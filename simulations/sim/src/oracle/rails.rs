@@ -15,7 +15,7 @@ use mpss_partners::ismp::Line;
 
 use super::accounting::doubts::{in_doubt, past_deadline};
 use super::{FinalState, Observation, Property};
-use crate::tally::Tally;
+use crate::tally::{OMITTED_PREFIX, Tally};
 
 /// Maximum number of status queries for one call.
 const QUERIES_MAX: u32 = 3;
@@ -167,6 +167,9 @@ impl Property for Rails {
                 sum.gone += debits.gone;
                 sum.held += debits.held;
             }
+        }
+        if expected.values().any(|(_, doubt)| doubt.is_positive()) {
+            self.tally.count(&format!("{OMITTED_PREFIX}money at a partner whose call is left to reconciliation"));
         }
         for (external_account, (expected, doubt)) in expected {
             let found = match external_account {
