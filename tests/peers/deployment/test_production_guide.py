@@ -7,7 +7,7 @@ until the guide is saved or touched. It continues with the step at the same posi
 """
 
 import fnmatch
-import html
+import html.parser
 import json
 import os
 import re
@@ -53,10 +53,45 @@ def section(guide, heading):
     return transcript.parse(re.search(rf"(?ms)^#+ {heading}$(.*?)^#", guide.read_text())[1])
 
 
-def link_to(text, page):
-    found = re.search(rf'<a [^>]*href="([^"]+)"[^>]*>{text}<', page)
+def link_to(text, page, below="/"):
+    """Returns the target of the first link that leads `below` a path and has `text`, which may be in an inner element."""
+    found = re.search(rf'(?s)<a [^>]*href="({below}[^"]*)"(?:(?!</a>).)*?>{text}<', page)
     assert found, f"no link {text!r} in:\n{re.sub(r'<[^>]*>', '', page)[-2000:]}"
     return html.unescape(found[1])
+
+
+class Forms(html.parser.HTMLParser):
+    """The forms of a page. Each has its action, and by the name of each control the values that a browser would send."""
+
+    def __init__(self, page):
+        super().__init__()
+        self.all, self.fields, self.select = [], {}, None
+        self.feed(page)
+
+    def handle_starttag(self, tag, attributes):
+        attributes = dict(attributes)
+        name, value = attributes.get("name"), attributes.get("value", "")
+        if tag == "form":
+            self.fields = {}
+            self.all.append((attributes.get("action"), self.fields))
+        elif tag == "input" and name:
+            is_sent = attributes.get("type") not in ("checkbox", "radio") or "checked" in attributes
+            self.fields.setdefault(name, []).extend([value] if is_sent else [])
+        elif tag == "select":
+            self.select = self.fields[name] = []
+        elif tag == "option" and self.select is not None and (not self.select or "selected" in attributes):
+            self.select[:] = [value]
+
+    def handle_endtag(self, tag):
+        if tag == "select":
+            self.select = None
+
+    def fields_of(self, action, subject):
+        """Returns the fields of the form that is sent to `action` and has the values of `subject`."""
+        for found, fields in self.all:
+            if found == action and all(fields.get(name) == [value] for name, value in subject.items()):
+                return fields
+        raise CheckFailed(f"no form for {action} {subject} among {[found for found, _ in self.all]}")
 
 
 class Partners:
@@ -162,6 +197,13 @@ class Reader(transcript.Reader):
             raise CheckFailed(f"{path}: {response.status}\n{re.sub(r'<[^>]*>', '', str(response.body))[-2000:]}")
         return response.body
 
+    def fill_in(self, pages, page, action, subject=None, **entered):
+        """Submits a form of `page` as a browser does: a control in which nothing is `entered` keeps its value."""
+        fields = Forms(page).fields_of(action, subject or {})
+        expect(f"the controls that the form for {action} lacks", entered.keys() - fields.keys(), set())
+        pages.hidden = {}
+        return self.submit(pages, action, **fields | entered)
+
     def enrol(self, name, link, approver_code=""):
         pages = self.browser(link)
         until(f"the invitation of {name} opens", TIMEOUT, lambda: pages.go(link[link.index("/operator") :]) and "totp" in pages.hidden)
@@ -204,8 +246,10 @@ class Reader(transcript.Reader):
         button = {"decision": "approve"} if 'name="decision"' in form[2] else {}
         self.decided = self.submit(pages, html.unescape(form[1]), **hidden | button)
 
-    def request_and_approve(self, url, maker, checker, path, **form):
-        page = self.submit(self.console(maker, url), path, **form)
+    def request_and_approve(self, url, maker, checker, link, action=None, subject=None, **entered):
+        """The maker submits a form of the page at `link`, by default that of its task, and the checker approves."""
+        pages = self.console(maker, url)
+        page = self.fill_in(pages, self.submit(pages, link), action or link.partition("?")[0], subject, **entered)
         self.approve(checker, re.search(r"M\d{17}-\d\d-\d+", page)[0], f"{url}/operator/approvals")
 
     def do_accept_invitation(self, name):
@@ -229,9 +273,8 @@ class Reader(transcript.Reader):
         pages, webhooks, sms = self.browser(url), len(self.partners.webhooks), len(self.partners.sms)
         pages.go("/sign-in")
         self.submit(pages, "/sign-in", msisdn=msisdn, payment_password=PASSWORD)
-        product = link_to(title, self.submit(pages, "/"))
-        self.submit(pages, product)
-        self.submit(pages, f"{product}/buy", quantity=1, account_kind="virtual", how="password", payment_password=PASSWORD)
+        product = link_to(title, self.submit(pages, "/"), below="/products/")
+        self.fill_in(pages, self.submit(pages, product), f"{product}/buy", account_kind="virtual", payment_password=PASSWORD)
         webhook = until("the SP is told to deliver", TIMEOUT, lambda: self.partners.webhooks[webhooks:])[-1]
         expect("the webhook", (webhook["kind"], webhook["amount"]), ("deliver", price))
         until("the order is delivered", TIMEOUT, lambda: 'data-status="delivered"' in self.submit(pages, f"/orders/{webhook['order_id']}"))
@@ -248,9 +291,7 @@ class Reader(transcript.Reader):
             "Edit payout account": {"name": merchant, "bank": "工商银行", "number": PAYOUT_ACCOUNT},
         }
         for button, form in forms.items():
-            self.submit(pages, link := link_to(button, page))
-            path, _, query = link.partition("?")
-            self.request_and_approve(GUANGDONG_CONSOLE, maker, checker, path, **dict(urllib.parse.parse_qsl(query)), **form)
+            self.request_and_approve(GUANGDONG_CONSOLE, maker, checker, link_to(button, page), **form)
 
     def end_day(self):
         """Restarts the nodes, which have run a day behind, at the real time. That ends all sessions."""
@@ -289,17 +330,15 @@ class Reader(transcript.Reader):
             until(f"{group} routes {msisdn} to {province}", TIMEOUT, lambda: home() == province)
 
     def do_remove_province(self, province, maker, checker):
-        pages, form = self.console(maker, PLATFORM_CONSOLE), {"id": province, "reason": "leaves the nation"}
-        assert "/tasks/disconnect_province" in self.submit(pages, "/nation")
-        self.submit(pages, "/tasks/disconnect_province", **form)
+        pages, row, reason = self.console(maker, PLATFORM_CONSOLE), {"id": province}, "leaves the nation"
+        self.fill_in(pages, self.submit(pages, "/nation"), "/tasks/disconnect_province", row, reason=reason)
         if self.clock_offset_s:
             self.end_day()
         else:
             # A silent province need not certify the day.
             self.do_power_off(*fnmatch.filter(ADDRESSES, f"{GROUPS[province]}?"))
             self.wait_for_nation(f"{province} is silent", lambda printed: re.search(rf"{province} +silent", printed))
-        assert "/tasks/remove_province" in self.submit(self.console(maker, PLATFORM_CONSOLE), "/nation")
-        self.request_and_approve(PLATFORM_CONSOLE, maker, checker, "/tasks/remove_province", **form)
+        self.request_and_approve(PLATFORM_CONSOLE, maker, checker, "/nation", "/tasks/remove_province", row, reason=reason)
 
     def do_accept_recovery(self, name):
         """Enrols with the link that `mpss admin user recover` has printed."""
@@ -307,7 +346,7 @@ class Reader(transcript.Reader):
 
     def do_open_province(self, url, maker, checker):
         page = self.submit(self.console(maker, url), "/operator/approvals?lang=en")
-        self.request_and_approve(url, maker, checker, link_to("Open the province[^<]*", page).partition("?")[0], reason="all is repeated")
+        self.request_and_approve(url, maker, checker, link_to("Open the province", page), reason="all is repeated")
 
     def do_power_off(self, *names):
         for name in names:

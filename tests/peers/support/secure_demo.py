@@ -105,7 +105,7 @@ class PageClient:
 
     def go(self, path, **form):
         headers = {"cookie": "; ".join(map("=".join, self.cookies.items())), "content-type": "application/x-www-form-urlencoded"}
-        body = urllib.parse.urlencode(self.hidden | form) if form else None
+        body = urllib.parse.urlencode(self.hidden | form, doseq=True) if form else None
         response = self.client.request(f"{'POST' if form else 'GET'} {path}", None, body, headers | self.headers)
         for cookie in response.headers.get_all("set-cookie", []):
             self.cookies |= {name: morsel.value for name, morsel in http.cookies.SimpleCookie(cookie).items()}
