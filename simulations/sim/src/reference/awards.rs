@@ -9,7 +9,7 @@ use mpss_domain::sps::events::SpEvent;
 use mpss_domain::state::journal::{JournalBody, ManualChange, PostingReason};
 use mpss_domain::{AwardId, Effect, LedgerAccount, Money, Order, OrderId, OrderStatus, Outcome, Refusal};
 
-use super::controls::is_of_control;
+use super::controls::Controls;
 use super::orders::is_final;
 use super::rows::AwardRow;
 use super::step::{Step, require};
@@ -112,7 +112,7 @@ impl Step<'_> {
     fn send_award(&mut self, id: AwardId) {
         let AwardRow { sp, order, msisdn, home, epoch, prize, tax, requested_kind, .. } = *self.award_mut(id);
         if let Some(AwardStatus::Returned(refusal)) = self.found.state.award(id).map(|row| row.status)
-            && is_of_control(refusal)
+            && self.may_come_from(Controls::Award, refusal)
         {
             self.omit(&format!("the refusal {}", refusal.code()));
             return self.return_award(id, AwardStatus::Returned(refusal));

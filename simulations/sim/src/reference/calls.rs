@@ -79,7 +79,7 @@ const fn is_sent_once(call: &Call) -> bool {
         && !Provider::of(call.rail).detects_repeats
 }
 
-const fn is_open(call: &Call) -> bool {
+pub(super) const fn is_open(call: &Call) -> bool {
     matches!(call.phase, Phase::Ready | Phase::Sent | Phase::Unknown | Phase::Querying)
 }
 

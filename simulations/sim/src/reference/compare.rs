@@ -26,6 +26,7 @@ pub(super) fn check_entry(before: &State, batch: &Batch, replies: &[Reply], afte
 impl Step<'_> {
     /// Compares the command's result. Without an `outcome`, the command was not to be executed.
     pub(super) fn compare(mut self, outcome: Option<&Outcome>, result: &mut Comparison) {
+        self.memory.newest_id = self.new_ids.iter().copied().fold(self.memory.newest_id, u64::max);
         if self.extent == Extent::Nothing {
             return result.omissions.append(&mut self.omissions);
         }
@@ -54,6 +55,7 @@ impl Step<'_> {
         if out.is_empty() && result.unexplained.is_empty() {
             self.rows.compare(self.found.state, &mut out);
             self.compare_effects(has_balances, &mut out);
+            self.check_untouched_rows(&mut out);
         }
         result.differences.append(&mut out);
         result.omissions.append(&mut self.omissions);

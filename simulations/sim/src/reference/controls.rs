@@ -1,6 +1,6 @@
 //! The decisions that the model takes from the state machine: those of quotas, permissions, compliance, account
-//! recovery, exposure limits and admission control. Other properties check them. The model compares what follows from
-//! them, and reports each as an omission.
+//! recovery, exposure limits and admission control. Other properties check them. The model accepts a refusal only from a
+//! control that the command has and that is active, compares what follows from it, and reports it as an omission.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -50,12 +50,90 @@ pub(super) const fn is_transient(refusal: Refusal) -> bool {
     )
 }
 
-pub(super) fn is_of_control(refusal: Refusal) -> bool {
+fn is_of_control(refusal: Refusal) -> bool {
     static CODES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| DECIDED.split_ascii_whitespace().collect());
     !CODES.contains(refusal.code())
 }
 
+/// The controls of a command (`docs/reference/controls.md`), besides quotas, permissions and a quarantine.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Controls {
+    /// It continues or undoes a movement that was accepted, so nothing else may stop it.
+    None,
+    /// Those of a merchant's refund or reversal.
+    Return,
+    /// Those of an award in the serving province.
+    Award,
+    /// Those of an award in the winner's province.
+    Prize,
+    /// Those of a sale and its payment.
+    Purchase,
+    /// The model does not know them.
+    Any,
+}
+
+impl Controls {
+    pub(super) const fn of(command: &Command) -> Self {
+        match command {
+            Command::RecordPayment(_)
+            | Command::RecordHold(_)
+            | Command::RecordCapture(_)
+            | Command::RecordDeliveries(_)
+            | Command::AbandonPayment(_)
+            | Command::RecordReversal(_)
+            | Command::RecordRefund(_)
+            | Command::CapturePayment(_)
+            | Command::ReversePayment(_)
+            | Command::RefundPayment(_)
+            | Command::ConfirmUpp(_)
+            | Command::ReverseUpp(_)
+            | Command::RefundUpp(_)
+            | Command::BeginCalls(_)
+            | Command::RecordCalls(_)
+            | Command::RecordAward(_)
+            | Command::RecordTransferCredit(_)
+            | Command::Tick => Self::None,
+            Command::ReverseOrder(_)
+            | Command::RefundOrder(_)
+            | Command::ReverseOrRefundOrder(_)
+            | Command::ReverseSale(_) => Self::Return,
+            Command::RequestAward(_) => Self::Award,
+            Command::CreditAward(_) => Self::Prize,
+            Command::PlaceOrder(_) | Command::Pay(_) | Command::PayUpp(_) | Command::Confirm(_) => Self::Purchase,
+            _ => Self::Any,
+        }
+    }
+}
+
 impl Step<'_> {
+    /// Returns `true` if a control of the current command may give `refusal`.
+    pub(super) fn may_refuse(&self, refusal: Refusal) -> bool {
+        self.may_come_from(self.controls, refusal)
+    }
+
+    /// Returns `true` if one of `controls` may give `refusal` in the state before the command.
+    pub(super) fn may_come_from(&self, controls: Controls, refusal: Refusal) -> bool {
+        use Controls::{Any, Award, Prize, Purchase, Return};
+        let state = self.before;
+        match (controls, refusal) {
+            _ if !is_of_control(refusal) => false,
+            (Any, _) | (_, Refusal::QuotaExceeded(_)) => true,
+            (_, Refusal::Quarantined) => self.memory.may_park_timers,
+            (_, Refusal::ProvinceClosed) => state.closed_at().is_some(),
+            (_, Refusal::NotPermitted | Refusal::ConflictOfInterest | Refusal::CorporateNotFound) => {
+                self.caller.claims_staff
+            }
+            (Purchase | Award, Refusal::TransactionNotAllowed) => state.blocklist_from(0).next().is_some(),
+            (Purchase | Award | Prize, Refusal::ProvinceDisconnected) => {
+                !state.own_disconnections().is_empty() || !state.directory().disconnected.is_empty()
+            }
+            (Return, Refusal::ChargedBack | Refusal::SpFundsInsufficient | Refusal::ReversalHeld)
+            | (Prize, Refusal::ExposureLimitExceeded)
+            | (Purchase, _) => true,
+            _ => false,
+        }
+    }
+
     /// Returns the real refusal if `is_possible` accepts it.
     pub(super) fn follow_refusal(&mut self, is_possible: impl Fn(Refusal) -> bool) -> Result<(), Refusal> {
         let Some(refusal) = self.found.refusal().filter(|refusal| is_possible(*refusal)) else { return Ok(()) };
@@ -65,7 +143,8 @@ impl Step<'_> {
 
     /// Returns the real refusal if it is that of a control.
     pub(super) fn follow_controls(&mut self) -> Result<(), Refusal> {
-        self.follow_refusal(is_of_control)
+        let is_possible = self.found.refusal().is_some_and(|found| self.may_refuse(found));
+        self.follow_refusal(|_| is_possible)
     }
 
     /// Like [`require`], for a condition that depends on the model's memory.

@@ -64,6 +64,12 @@ pub(super) struct Memory {
     pub(super) prunable_before: LogTime,
     /// Issue time of the newest payment that has been pruned.
     pub(super) newest_pruned: Option<LogTime>,
+    /// The bits of the ids of the rows that can be pruned, each with `prunable_before` from when that was first so.
+    pub(super) prunable_rows: BTreeMap<u64, LogTime>,
+    /// The retention period under which `prunable_rows` was collected, in ms.
+    pub(super) retention_ms: u64,
+    /// The bits of the highest id that an earlier command has issued.
+    pub(super) newest_id: u64,
 }
 
 impl Memory {

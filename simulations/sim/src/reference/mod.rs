@@ -8,11 +8,16 @@
 //! ```
 //!
 //! The model reads the rows before each command from the real state. It therefore continues after a command that it
-//! does not implement (`scope.rs`), and after a restore. It calls none of the domain's rules. What the state does not
-//! expose, the model remembers (`memory.rs`).
+//! does not implement (`scope.rs`), and after a restore. What the state does not expose, or may evict, the model remembers
+//! (`memory.rs`). The rows that the model does not write must stay as they are (`untouched.rs`).
 //!
-//! New ids, and the decisions of the controls in `controls.rs`, are taken from the real result; their consequences are
-//! still compared. Each such decision and each command that is not implemented is reported as an omission.
+//! The model runs none of the domain's commands to predict a result. It does trust the state's queries about features
+//! that it does not implement, some of which contain a rule: the blocklist, disputes, former owners, staff identities
+//! and automatic limits, and the lookup of a number in the plan.
+//!
+//! New ids, and the decisions of the controls in `controls.rs`, are taken from the real result if they are possible;
+//! their consequences are still compared. Each such decision and each command that is not implemented is reported as
+//! an omission.
 
 mod accounts;
 mod awards;
@@ -25,6 +30,7 @@ mod controls;
 mod days;
 mod difference;
 mod draws;
+mod ledger;
 mod memory;
 mod numbers;
 mod opening_codes;
@@ -56,12 +62,14 @@ mod step;
 mod tickets;
 mod timers;
 mod transfers;
+mod untouched;
 mod upp;
 mod wallet;
 
-use mpss_domain::{Batch, CommandEnvelope, JournalRecord, Outcome, ProvinceId, Reply, State};
+use mpss_domain::{Batch, Command, CommandEnvelope, JournalRecord, Outcome, ProvinceId, Reply, State};
 
 use self::days::day_of;
+use self::ledger::Ledger;
 use self::memory::Memory;
 use self::records::trade_records;
 use self::replies::{Lookup, Replies};
@@ -80,6 +88,7 @@ pub struct Reference {
     state: State,
     memory: Memory,
     replies: Replies,
+    ledger: Ledger,
 }
 
 /// The result of comparing one log entry.
@@ -98,13 +107,18 @@ impl Reference {
     /// Creates the model of a province before its first log entry.
     #[must_use]
     pub fn new(province: ProvinceId) -> Self {
-        Self { state: State::new(province), memory: Memory::complete(), replies: Replies::default() }
+        Self { memory: Memory::complete(), ..Self::resume(&State::new(province)) }
     }
 
     /// Creates a model that has not seen the entries that led to `state`.
     #[must_use]
     pub fn resume(state: &State) -> Self {
-        Self { state: state.clone(), memory: Memory::with_gaps(), replies: Replies::default() }
+        Self {
+            state: state.clone(),
+            memory: Memory::with_gaps(),
+            replies: Replies::default(),
+            ledger: Ledger::default(),
+        }
     }
 
     /// Compares the next log entry, given its real replies and journal and the real state `after` it.
@@ -118,6 +132,7 @@ impl Reference {
         let before = std::mem::replace(&mut self.state, after.clone());
         let mut result = Comparison::default();
         compare::check_entry(&before, batch, replies, after, &mut result.differences);
+        self.ledger.follow(journal, &before);
         self.replies.set_time(after.now(), before.policy().duplicate_window_ms);
         // A new day, a scheduled policy and the steps of a restore take effect at the start of an entry.
         let has_plain_start = day_of(before.now()) == day_of(after.now())
@@ -133,13 +148,15 @@ impl Reference {
         result
     }
 
-    /// Checks what must hold whenever no entry is being applied: the number plan, the national products and the timers.
+    /// Checks what must hold whenever no entry is being applied: the number plan, the national products, the timers and
+    /// the trial balance.
     #[must_use]
     pub fn check_state(&self) -> Vec<String> {
         let mut differences = Vec::new();
         if let Some(history) = &self.memory.plan {
             history.compare(&self.state, &mut differences);
         }
+        self.ledger.compare(&self.state, &mut differences);
         differences.extend(timers::check_earliest(&self.state, &self.memory));
         differences
     }
@@ -200,6 +217,8 @@ impl Reference {
         let journal = found.journal;
         let lookup = self.replies.look_up(command, reply, before, self.memory.has_gaps);
         let mut step = Step::new(before, found, &mut self.memory);
+        // A recall that is refused for one proof still loads the rows of the others.
+        step.may_recall = matches!(command.command, Command::Recall(_));
         match lookup {
             Lookup::Known(expected) => {
                 difference::same(&mut own.differences, "the reply", &expected, reply);

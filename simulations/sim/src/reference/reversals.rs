@@ -47,7 +47,8 @@ impl Step<'_> {
 
     /// Returns an order that is not reversed. One that was evicted and is past retention gets the refusal `too_old`.
     pub(super) fn order_to_return(&mut self, id: OrderId, too_old: Refusal) -> Result<Order, Refusal> {
-        let may_be_evicted = self.order(id).is_none() && self.before.cold_policy().is_some();
+        let is_old = id.province() == Some(self.province) && id.issued_at() < self.prunable_before();
+        let may_be_evicted = is_old && self.order(id).is_none() && self.before.cold_policy().is_some();
         self.follow_refusal(|found| may_be_evicted && found == too_old)?;
         let order = self.known_order(id)?;
         require(!matches!(order.status, OrderStatus::Reversing | OrderStatus::Reversed), Refusal::AlreadyReversed)?;

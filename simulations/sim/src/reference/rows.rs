@@ -128,7 +128,7 @@ tables! {
 }
 
 /// Drops the usage of past days.
-fn as_of_today(account: Account, state: &State) -> Account {
+pub(super) fn as_of_today(account: Account, state: &State) -> Account {
     let today = day_of(state.now());
     let used = if account.used_day == today { account.used } else { Money::ZERO };
     Account { used, used_day: today, ..account }

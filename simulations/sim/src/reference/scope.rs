@@ -2,12 +2,13 @@
 
 use mpss_domain::{Command, Outcome, Refusal};
 
-use super::controls::{is_of_control, is_transient};
+use super::controls::{Controls, is_transient};
 use super::step::{Extent, Step};
 
 impl Step<'_> {
     /// Runs the model's rule for a command.
     pub(super) fn decide(&mut self, command: &Command) -> Result<Outcome, Refusal> {
+        self.controls = Controls::of(command);
         // These commands store a control's refusal, so their rules follow it where it arises.
         let stores_refusal = matches!(
             command,
@@ -18,7 +19,8 @@ impl Step<'_> {
                 | Command::CreditTransfer(_)
                 | Command::CreditAward(_)
         );
-        if self.found.refusal().is_some_and(|found| is_of_control(found) && (is_transient(found) || !stores_refusal)) {
+        if self.found.refusal().is_some_and(|found| self.may_refuse(found) && (is_transient(found) || !stores_refusal))
+        {
             self.limit_to(Extent::Trade);
             return self.follow_controls().and(self.found_outcome());
         }
@@ -120,6 +122,16 @@ impl Step<'_> {
             | Command::AcceptJournalLoss(_)
             | Command::ImportPortFile(_) => self.found_outcome(),
 
+            // The model does not implement the end of a line.
+            Command::ApplyPorts(page) => {
+                self.check_ports(page);
+                self.adopt(command)
+            }
+            Command::RecordLineEvent(event) => {
+                self.check_port_event(event);
+                self.adopt(command)
+            }
+
             Command::BindCard(_)
             | Command::ConfirmBinding(_)
             | Command::UnbindCard(_)
@@ -178,7 +190,6 @@ impl Step<'_> {
             | Command::ReleasePayouts(_)
             | Command::SetWebhookUrl(_)
             | Command::RevokeSessions(_)
-            | Command::RecordLineEvent(_)
             | Command::ClaimBalance(_)
             | Command::ReturnReceipt(_)
             | Command::AcknowledgeAlarm(_)
@@ -246,7 +257,6 @@ impl Step<'_> {
             | Command::IssueRegulatorReport(_)
             | Command::Withdraw(_)
             | Command::RemoveProvince(_)
-            | Command::ApplyPorts(_)
             | Command::AssignNationalCodes(_)
             | Command::ReserveUpload(_)
             | Command::ResolveTransfer(_)

@@ -33,6 +33,7 @@ impl Step<'_> {
         self.caller.name = staff.as_ref().map(|staff| staff.name);
         let is_employee = staff.as_ref().is_some_and(|staff| staff.sp.is_none() && staff.channel.is_none());
         self.caller.staff = staff;
+        self.caller.claims_staff = true;
         // A merchant's user does not find the rows of other merchants.
         self.follow_refusal(|found| found == Refusal::SpNotFound && !is_employee)?;
         let pending = if let Outcome::ApprovalPending(id) = self.found.outcome { Some(id) } else { None };

@@ -7,6 +7,7 @@ use mpss_domain::staff::{Name, Principal};
 use mpss_domain::state::journal::JournalBody;
 use mpss_domain::{BusinessDay, Effect, EffectId, JournalRecord, LogTime, Outcome, ProvinceId, Refusal, State};
 
+use super::controls::Controls;
 use super::days::day_of;
 use super::difference::same;
 use super::memory::Memory;
@@ -54,6 +55,8 @@ pub(super) struct Caller {
     pub(super) name: Option<Name>,
     /// The staff user or token, if one has sent the command.
     pub(super) staff: Option<Principal>,
+    /// Whether the command claims to be from staff, even if no such user or token exists.
+    pub(super) claims_staff: bool,
     /// The last moment for the capture of a hold, if the home province has reported one with the command.
     pub(super) capture_by: Option<LogTime>,
 }
@@ -69,6 +72,14 @@ pub(super) struct Step<'a> {
     pub(super) index: u64,
     pub(super) caller: Caller,
     pub(super) extent: Extent,
+    /// The controls that may refuse the command.
+    pub(super) controls: Controls,
+    /// Whether the command may load evicted rows.
+    pub(super) may_recall: bool,
+    /// Whether the command may remove rows that are past retention.
+    pub(super) may_prune: bool,
+    /// The bits of the ids that the state machine has issued for the model's rules.
+    pub(super) new_ids: Vec<u64>,
     /// The rows that the model has written.
     pub(super) rows: Rows,
     /// The expected records of purchases, reversals, refunds and awards.
@@ -96,6 +107,10 @@ impl<'a> Step<'a> {
             found,
             caller: Caller::default(),
             extent: Extent::Whole,
+            controls: Controls::Any,
+            may_recall: false,
+            may_prune: false,
+            new_ids: Vec::new(),
             rows: Rows::default(),
             trade: Vec::new(),
             records: Vec::new(),
@@ -133,7 +148,8 @@ impl<'a> Step<'a> {
     }
 
     /// Returns the id that the state machine has issued, or a placeholder if it has issued none. An id has 41 bits of
-    /// milliseconds, 7 bits of province and 16 bits of serial number (source §5.3).
+    /// milliseconds, 7 bits of province and 16 bits of serial number (source §5.3). Features outside the model take serial
+    /// numbers too, so an id must only be above those of earlier commands, and differ from the others of this one.
     pub(super) fn new_id<I: IssuedId>(&mut self, issued: Option<I>) -> I {
         let Some(id) = issued else {
             self.placeholders += 1;
@@ -144,6 +160,10 @@ impl<'a> Step<'a> {
             let expected = (self.now.0.saturating_sub(IDS_SINCE_MS) << 7) | u64::from(self.province.code());
             self.expect("the time and province of a new id", &expected, &(id.bits() >> 16));
         }
+        if id.bits() <= self.memory.newest_id || self.new_ids.contains(&id.bits()) {
+            self.differences.push(format!("the id {id} is not new"));
+        }
+        self.new_ids.push(id.bits());
         id
     }
 

@@ -4,6 +4,7 @@
 #![allow(clippy::expect_used, reason = "a test")]
 
 mod draw;
+mod faults;
 mod gaps;
 mod payments;
 mod products;

@@ -23,7 +23,7 @@ pub(crate) const OMITTED: &str = "not compared: ";
 pub(crate) struct Province {
     pub(crate) id: ProvinceId,
     pub(crate) state: State,
-    reference: Reference,
+    pub(crate) reference: Reference,
     /// The leader's clock.
     pub(crate) at: LogTime,
     pub(crate) accounts: Vec<AccountId>,
