@@ -234,7 +234,9 @@ impl Trial {
                 (outcome, format!("{}: {}", first.property, first.what))
             }
             (_, _, Some(step)) if step.line == 0 => (Outcome::Missed, step.actual.clone()),
-            (_, _, Some(step)) => (Outcome::Different, format!("line {}, {}: {}", step.line, step.text, step.actual)),
+            (_, _, Some(step)) => {
+                (Outcome::Different, format!("line {}, {}; actual: {}", step.line, step.text, step.actual))
+            }
             (_, _, None) => (Outcome::Same, String::new()),
         };
         if outcome == Outcome::Different {
@@ -409,7 +411,7 @@ pub fn not_covered(explorations: &[Exploration]) -> Vec<String> {
     let hit = sum(&Exploration::already_hit);
     let sentences = [
         (omitted.len(), format!("{}; --all includes them", omitted.join(", "))),
-        (hit, format!("other faults at {hit} messages that a step already hits")),
+        (hit, format!("other faults at the messages that a step already hits ({hit})")),
         (unrun, format!("{unrun} single faults, and the pairs, after the first violation")),
         (pairs, format!("{pairs} of {possible} pairs of faults; --pairs sets the budget")),
         (missed, format!("{missed} faults that met no message")),

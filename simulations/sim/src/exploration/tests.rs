@@ -72,7 +72,7 @@ fn message_that_a_step_already_hits_gets_no_fault() {
     baseline.named_messages[0].is_hit = true;
     let exploration = Exploration::new(baseline, false);
     let variants = exploration.single_variants();
-    assert_eq!(not_covered(&[exploration])[0], "other faults at 1 messages that a step already hits");
+    assert_eq!(not_covered(&[exploration])[0], "other faults at the messages that a step already hits (1)");
     assert!(variants.len() == 3 && variants.iter().all(|variant| variant.added[0].fault.hits_response()));
 }
 

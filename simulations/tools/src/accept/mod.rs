@@ -80,7 +80,7 @@ async fn connect_and_run(
     printer: &mut Printer,
 ) -> Result<(), Failure> {
     let provinces: Vec<ProvinceId> = scripts.iter().flat_map(Script::provinces).copied().collect();
-    printer.line("Signing in. An unused one-time code may take 30 s.");
+    printer.line("Reading the credentials and signing in. An unused one-time code may take 30 s.");
     printer.flush();
     let nation = Box::pin(Nation::connect(environment, &provinces)).await?;
     Box::pin(nation.check_sessions()).await.map_err(Failure::start)?;
