@@ -104,12 +104,14 @@ async fn execute(plan: &RunPlan) -> Record {
         hot_ms: plan.scenario.topology.hot_ms,
         has_phones: !plan.scenario.steps.is_empty() || plan.scenario.corporate.is_some(),
         is_intercepted: !plan.scenario.steps.is_empty(),
-        has_backups: schedule.iter().any(|injection| injection.kind == FaultKind::Restore),
+        has_backups: schedule.iter().any(|injection| injection.kind == FaultKind::Restore)
+            || plan.scenario.corporate.is_some_and(|section| section.restore),
+        has_migrations: plan.scenario.workload.weights.migrate > 0,
         recorded: plan.recorded,
         echo: plan.echo,
     };
     let country = Country::new(country_plan, random, all_properties);
-    country.oracles().add_property(Box::new(MoneyCommands(country.tally().clone())));
+    country.oracles().add_property(Box::new(MoneyCommands::new(country.tally().clone())));
     if let Some(month) = &plan.scenario.month {
         MonthWorkload::prepare(&country, month);
     }
@@ -283,7 +285,7 @@ impl Runner {
             workloads.spawn(service.run(crowd()));
         }
         if let Some(corporate) = self.corporate.take() {
-            workloads.spawn(corporate.run(crowd()));
+            workloads.spawn(corporate.run(crowd(), self.supervisor.clone()));
         }
         if let Some(compliance) = self.compliance.take() {
             workloads.spawn(compliance.run(crowd()));
@@ -576,7 +578,7 @@ async fn set_up_province(session: &ApiSession, province: ProvinceId, scenario: &
         let product = create_product(session, province, &name, scope, Application::PayPerUse).await?;
         fixtures.products.push(Box::pin(install_machine(session, product)).await?);
     }
-    for scope in scopes.iter().filter(|_| weights.weight(Flow::Bets) > 0) {
+    for scope in scopes.iter().filter(|_| weights.bets > 0 || weights.cancel_draw > 0) {
         let lottery =
             create_product(session, province, &format!("accepts-draws-{scope}"), scope, Application::Lottery).await?;
         fixtures.products.push(SimProduct { draws: true, ..lottery });

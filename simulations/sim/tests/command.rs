@@ -83,7 +83,7 @@ fn sweep_requires_money_only_on_request_and_counts_the_commands_that_moved_some(
     let report = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(2), "{report}");
     assert!(report.contains("money:Transfer") && !report.contains("money:TopUpCash"), "{report}");
-    assert!(report.contains("money that no workload moves: BookLostPrepayment"), "{report}");
+    assert!(report.contains("money:BookLostPrepayment") && report.contains("money:CancelDraw"), "{report}");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use clap::ValueEnum;
 
 use super::ending::Ending;
 use super::text_output::row;
-use crate::oracle::money_commands::{self, NOT_SIMULATED};
+use crate::oracle::money_commands;
 use crate::report::sweep::SweepSummary;
 use crate::scenario::{FaultKind, Scenario, swarm};
 use crate::tally::{ATTACK_PREFIX, IDLE_FAULTS, MONTH_PREFIX, MOVED_PREFIX, SERVICE_PREFIX};
@@ -69,15 +69,12 @@ impl Reach<'_> {
     }
 
     /// Adds all that no seed has reached to `ending`.
-    pub(super) fn add_to(&self, mut ending: Ending) -> Ending {
+    pub(super) fn add_to(&self, ending: Ending) -> Ending {
         let (required, mut optional): (Vec<_>, Vec<_>) =
             self.missed().into_iter().partition(|item| self.is_required(item));
         // A few seeds miss most of what a swarm can reach.
         if self.scenario.is_none() && optional.len() > OPTIONAL_ITEMS_MAX && self.requirement != Requirement::All {
             optional = vec![format!("{} situations, commands and faults; --require all lists them", optional.len())];
-        }
-        if self.counts_money() {
-            ending = ending.omitting_all("money that no workload moves", NOT_SIMULATED.map(str::to_owned).into());
         }
         ending.omitting_all("required, and not covered", required).omitting_all("not covered", optional)
     }
@@ -86,11 +83,9 @@ impl Reach<'_> {
     pub(super) fn rows(&self) -> String {
         let mut text = String::new();
         if self.counts_money() {
-            let simulated = money_commands::simulated().count();
-            let reached = simulated - self.unreached().count();
-            let others = NOT_SIMULATED.len();
-            let what = format!("{reached} of {simulated} commands have moved money; {others} more are not simulated");
-            text.push_str(&row("money", &what));
+            let all = money_commands::all().count();
+            let reached = all - self.unreached().count();
+            text.push_str(&row("money", &format!("{reached} of {all} commands have moved money")));
         }
         let idle = self.count(IDLE_FAULTS);
         let faults = self.link_faults();
@@ -158,7 +153,7 @@ impl Reach<'_> {
 
     /// Returns the commands that have neither posted nor changed a call on a payment rail.
     fn unreached(&self) -> impl Iterator<Item = &'static str> {
-        money_commands::simulated().filter(|name| self.count(&format!("{MOVED_PREFIX}{name}")) == 0)
+        money_commands::all().filter(|name| self.count(&format!("{MOVED_PREFIX}{name}")) == 0)
     }
 }
 
@@ -170,7 +165,7 @@ mod tests {
     /// Returns a sweep with every command and kind of fault, of which one of 25 link faults met no request.
     fn complete() -> SweepSummary {
         let mut summary = SweepSummary::default();
-        summary.counts.extend(money_commands::simulated().map(|name| (format!("{MOVED_PREFIX}{name}"), 1)));
+        summary.counts.extend(money_commands::all().map(|name| (format!("{MOVED_PREFIX}{name}"), 1)));
         summary.counts.extend(swarm::drawn_kinds().map(|kind| (format!("fault: {kind}"), 1)));
         summary.counts.insert(IDLE_FAULTS.to_owned(), 1);
         summary

@@ -18,6 +18,7 @@ use mpss_steps::Interceptor;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
+pub(crate) use self::backups::RestoredGroup;
 use crate::access;
 use crate::external::ocs::OcsConnection;
 use crate::external::{Recorder, SimRails, SimSmsc, SimSps};
@@ -55,8 +56,10 @@ pub struct CountryPlan {
     pub has_phones: bool,
     /// Whether steps can hold, drop and duplicate the messages of the nodes.
     pub is_intercepted: bool,
-    /// Whether each node writes a backup, which only the fault `restore` needs.
+    /// Whether each node writes a backup, which only a restore needs.
     pub has_backups: bool,
+    /// Whether wallets move to the UPP during the run.
+    pub has_migrations: bool,
     /// Whether to record the data for a report.
     pub recorded: bool,
     /// Whether to print events as they occur.

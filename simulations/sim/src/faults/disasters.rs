@@ -11,7 +11,8 @@ use mpss_runtime::Clock;
 use mpss_runtime::memory::Crash;
 use mpss_runtime::supervision::TaskKind;
 
-use super::{Injector, operator};
+use super::{Injector, Supervisor, operator};
+use crate::country::{Country, RestoredGroup};
 use crate::oracle::recovery::RECOVERS;
 use crate::scenario::{Injection, Target};
 
@@ -85,11 +86,7 @@ impl Injector {
             Ok(Some(restored)) => {
                 let span = self.begin_span(injection, &province.to_string(), format!("to entry {}", restored.entry));
                 self.wait(injection.lasts_ms).await;
-                self.country.oracles().note_rollback(province);
-                for (name, generation) in self.country.replace_group(province, restored) {
-                    self.supervisor.restart(&name, generation).await;
-                }
-                Box::pin(self.open(province)).await;
+                Box::pin(self.supervisor.roll_back(&self.country, province, restored)).await;
                 self.end_span(span);
             }
             Ok(None) => self.skip(injection),
@@ -99,17 +96,23 @@ impl Injector {
         }
         self.supervisor.end_restore(province);
     }
+}
 
-    /// Opens a restored province, retrying through other faults.
-    async fn open(&self, province: ProvinceId) {
-        let clock = self.country.clock();
+impl Supervisor {
+    /// Replaces the group of a province by a restored one, and opens it, retrying through other faults.
+    pub(crate) async fn roll_back(&self, country: &Country, province: ProvinceId, restored: RestoredGroup) {
+        country.oracles().note_rollback(province);
+        for (name, generation) in country.replace_group(province, restored) {
+            self.restart(&name, generation).await;
+        }
+        let clock = country.clock();
         for _ in 0..OPENINGS_MAX {
             clock.sleep(OPENING_PAUSE).await;
-            let Some(leader) = self.country.leader(province).and_then(|name| self.country.context(&name)) else {
+            let Some(leader) = country.leader(province).and_then(|name| country.context(&name)) else {
                 continue;
             };
             if !leader.is_closed() {
-                return self.country.tally().count("provinces opened after a restore");
+                return country.tally().count("provinces opened after a restore");
             }
             tokio::select! {
                 biased;
@@ -117,7 +120,7 @@ impl Injector {
                 () = clock.sleep(OPENING_TIMEOUT) => {}
             }
         }
-        self.country.oracles().report_violation(RECOVERS.0, RECOVERS.1, format!("{province} cannot be opened"));
+        country.oracles().report_violation(RECOVERS.0, RECOVERS.1, format!("{province} cannot be opened"));
     }
 }
 

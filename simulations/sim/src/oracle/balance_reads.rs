@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use mpss_domain::base::ids::IssuedId;
-use mpss_domain::state::journal::JournalBody;
+use mpss_domain::state::journal::{AccountChange, JournalBody};
 use mpss_domain::{AccountId, Money, ProvinceId};
 
 use super::{FinalState, Observation, Property};
@@ -15,6 +15,8 @@ use crate::workload::{Ack, BalanceRead};
 pub(super) struct BalanceReads {
     /// Each account's balance from each entry on.
     balances: BTreeMap<(AccountId, u64), Money>,
+    /// The log index at which each wallet moved to the UPP.
+    migrated_at: BTreeMap<AccountId, u64>,
 }
 
 /// Describes the reads whose index is older than a change or read that was acknowledged in the same province before
@@ -66,6 +68,9 @@ impl Property for BalanceReads {
             if let JournalBody::Posted { statement: Some(line), .. } = &record.body {
                 self.balances.insert((line.account, entry.index), line.balance);
             }
+            if let JournalBody::AccountChanged { account, change: AccountChange::MovedToUpp } = &record.body {
+                self.migrated_at.insert(*account, entry.index);
+            }
         }
         Vec::new()
     }
@@ -76,7 +81,8 @@ impl Property for BalanceReads {
             let Ok(account) = read.account.parse::<AccountId>() else { continue };
             let then = self.balances.range((account, 0)..=(account, read.index)).next_back();
             // The UPP reports the balance of its accounts, regardless of the log.
-            let elsewhere = account.province().is_some_and(|home| rest.country.plan().upp_accounts.contains(&home));
+            let elsewhere = account.province().is_some_and(|home| rest.country.plan().upp_accounts.contains(&home))
+                || self.migrated_at.get(&account).is_some_and(|index| *index <= read.index);
             let then = then.map_or(Money::ZERO, |(_, balance)| *balance).to_string();
             if !elsewhere && then != read.balance {
                 violations.push(format!(

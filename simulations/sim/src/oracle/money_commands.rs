@@ -1,36 +1,106 @@
 //! Counts the commands that move money: those that post to the ledger or change a call on a payment rail.
 //!
-//! A test of the domain derives their list from its business scripts. A run in which another command moves money is
+//! A test of the domain derives most of their list from its business scripts. A run in which another command moves money is
 //! inconclusive, because a sweep would not notice that it has missed that command.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use mpss_domain::Outcome;
-use mpss_domain::state::journal::JournalBody;
+use mpss_cluster::AppliedEntry;
+use mpss_domain::orders::OrderEvent;
+use mpss_domain::rails::call::{CallStep, Phase, Subject};
+use mpss_domain::state::journal::{AccountChange, JournalBody, PostingReason};
+use mpss_domain::{AccountId, Command, OrderId, Outcome, RefundId, State};
 
 use super::{Observation, Property, executed};
 use crate::tally::{MOVED_PREFIX, Tally};
 
-/// The commands that can move money, but that no workload sends in such a way.
-pub(crate) const NOT_SIMULATED: [&str; 7] = [
-    // These follow a restore, where the derivation from the scripts ends.
-    "BookLostPrepayment",
-    "ReleaseCollection",
-    "ReleasePayouts",
-    // These set a timer, which then moves the money.
-    "CancelDraw",
-    "MigrateWallet",
-    "MigrateWallets",
-    // The lines that the workloads end have no money that would move at once.
-    "RecordLineEvent",
-];
+/// The commands that follow a restore, where the derivation from the scripts ends.
+const AFTER_RESTORE: [&str; 3] = ["BookLostPrepayment", "ReleaseCollection", "ReleasePayouts"];
+/// The commands that only set a timer, which then moves the money.
+const BY_TIMER: [&str; 3] = [CANCEL_DRAW, "MigrateWallet", "MigrateWallets"];
+const CANCEL_DRAW: &str = "CancelDraw";
 
-/// Returns the names of the commands that move money in a simulation.
-pub(crate) fn simulated() -> impl Iterator<Item = &'static str> {
-    include_str!("../../../../domain/tests/money_commands.txt").lines().filter(|name| !NOT_SIMULATED.contains(name))
+/// Returns the names of the commands that move money.
+pub(crate) fn all() -> impl Iterator<Item = &'static str> {
+    direct().chain(BY_TIMER)
 }
 
-pub(crate) struct MoneyCommands(pub(crate) Tally);
+fn direct() -> impl Iterator<Item = &'static str> {
+    include_str!("../../../../domain/tests/money_commands.txt").lines().chain(AFTER_RESTORE)
+}
+
+pub(crate) struct MoneyCommands {
+    tally: Tally,
+    /// The wallets that have moved to the UPP and await their first sweep, each with the command.
+    migrated: BTreeMap<AccountId, &'static str>,
+    /// The wallets at the UPP whose line has ended and whose balance is not yet in the former owner's wallet.
+    orphaned: BTreeMap<AccountId, &'static str>,
+    /// The pending refunds of bets on cancelled draws.
+    stakes: BTreeSet<RefundId>,
+}
+
+impl MoneyCommands {
+    pub(crate) fn new(tally: Tally) -> Self {
+        Self { tally, migrated: BTreeMap::new(), orphaned: BTreeMap::new(), stakes: BTreeSet::new() }
+    }
+
+    fn count(&self, name: &str) {
+        self.tally.count(&format!("{MOVED_PREFIX}{name}"));
+    }
+
+    /// Notes the wallets for which a command of `entry` has set a timer.
+    fn note_timers(&mut self, entry: &AppliedEntry<'_>) {
+        for record in entry.journal {
+            let JournalBody::AccountChanged { account, change } = &record.body else { continue };
+            for command in entry.batch.commands.iter().map(|command| executed(&command.command, entry.state)) {
+                let wallets = match (&*command, change) {
+                    (Command::MigrateWallet(one), AccountChange::MovedToUpp) if one.account == *account => {
+                        &mut self.migrated
+                    }
+                    (Command::MigrateWallets(batch), AccountChange::MovedToUpp) if batch.accounts.contains(account) => {
+                        &mut self.migrated
+                    }
+                    (Command::RecordLineEvent(_), AccountChange::Closed) if entry.state.is_kept_by_upp(*account) => {
+                        &mut self.orphaned
+                    }
+                    _ => continue,
+                };
+                wallets.insert(*account, command.name());
+            }
+        }
+    }
+
+    /// Counts a command once the timer that it has set has moved money.
+    fn follow_timers(&mut self, entry: &AppliedEntry<'_>) {
+        let has_tick = entry.batch.commands.iter().any(|command| matches!(command.command, Command::Tick));
+        for record in entry.journal {
+            let name = match record.body {
+                JournalBody::CallMoved { call, step: CallStep::Credit, phase: Phase::Approved } => {
+                    let sweep = entry.state.call(call).filter(|row| matches!(row.subject, Subject::Sweep(_)));
+                    sweep.and_then(|row| self.migrated.remove(&row.account))
+                }
+                JournalBody::Posted { reason: PostingReason::PayOut(account), .. } => self.orphaned.remove(&account),
+                JournalBody::OrderMoved { order, event: OrderEvent::RefundRequested(refund, _) } => {
+                    self.stakes.extend((has_tick && is_on_cancelled_draw(entry.state, order)).then_some(refund));
+                    None
+                }
+                JournalBody::OrderMoved { event: OrderEvent::Refunded(refund, _), .. } => {
+                    self.stakes.remove(&refund).then_some(CANCEL_DRAW)
+                }
+                _ => None,
+            };
+            if let Some(name) = name {
+                self.count(name);
+            }
+        }
+    }
+}
+
+fn is_on_cancelled_draw(state: &State, id: OrderId) -> bool {
+    let bet = state.order(id).zip(state.draw_of(id));
+    bet.and_then(|(order, draw)| state.draw_record(order.product.id, draw.id))
+        .is_some_and(|row| row.cancelled.is_some())
+}
 
 impl Property for MoneyCommands {
     fn name(&self) -> &'static str {
@@ -47,6 +117,8 @@ impl Property for MoneyCommands {
 
     fn observe(&mut self, seen: &Observation<'_>) -> Vec<String> {
         let Observation::Applied { entry, first: true, .. } = seen else { return Vec::new() };
+        self.note_timers(entry);
+        self.follow_timers(entry);
         let bodies = || entry.journal.iter().map(|record| &record.body);
         // A day cut precedes the commands of its entry, and has postings of its own.
         if !bodies().any(|body| matches!(body, JournalBody::Posted { .. } | JournalBody::CallMoved { .. }))
@@ -56,7 +128,7 @@ impl Property for MoneyCommands {
         }
         let names: Vec<_> =
             entry.batch.commands.iter().map(|command| executed(&command.command, entry.state).name()).collect();
-        let is_listed = |name: &str| simulated().chain(NOT_SIMULATED).any(|known| known == name);
+        let is_listed = |name: &str| direct().any(|known| known == name);
         if !names.iter().any(|name| is_listed(name)) {
             return vec![format!("one of {names:?} has moved money; add a business script in which it does")];
         }
@@ -70,7 +142,7 @@ impl Property for MoneyCommands {
         let accepted: BTreeSet<_> = accepted.map(|(name, _)| name).collect();
         // The records of an entry do not name their command, so only an entry with one candidate counts.
         if let Some(only) = accepted.first().filter(|_| accepted.len() == 1) {
-            self.0.count(&format!("{MOVED_PREFIX}{only}"));
+            self.count(only);
         }
         Vec::new()
     }

@@ -81,7 +81,10 @@ fn debits(state: &State) -> BTreeMap<AccountId, ProviderDebits> {
         }
     }
     for prize in state.prizes() {
-        if let PrizeStatus::Paid(account) = prize.status {
+        let PrizeStatus::Paid(account) = prize.status else { continue };
+        // A prize that a wallet got before it moved to the UPP is part of a sweep.
+        let is_its_call = |call: &Call| call.subject == Subject::Award(prize.id) && call.account == account;
+        if !state.is_kept_by_upp(account) || state.calls().any(is_its_call) {
             all.entry(account).or_default().gone -= prize.amount;
         }
     }

@@ -52,9 +52,11 @@ impl Property for SmsDelivery {
             let account = match &record.body {
                 // The hold had the SMS.
                 body if captured_amount(body).is_some() => continue,
-                // Money of a closed account that moves to another wallet is reported as a top-up.
+                // Money of a closed account that moves to another wallet is reported as a top-up, unless its owner has left the number.
                 JournalBody::Posted { reason: PostingReason::PayOut(_), statement: Some(line), .. }
-                    if line.amount.is_positive() && line.counterparty.is_some() =>
+                    if line.amount.is_positive()
+                        && line.counterparty.is_some()
+                        && entry.state.former_owner_of(line.account).is_none() =>
                 {
                     line.account
                 }

@@ -10,4 +10,7 @@ pub struct Corporate {
     pub months: u8,
     /// Number of each company's first members that have no account; 4 to 60. All subscribers are members too.
     pub members: u8,
+    /// Whether a restore loses the first collections, a prepayment and a payout, which finance staff then book.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restore: bool,
 }

@@ -123,6 +123,10 @@ flows! {
     Leave leave = 0;
     /// Staff import a subscriber with a balance from another system.
     Import import = 0;
+    /// Bets on a new draw, which staff then cancel.
+    CancelDraw cancel_draw = 0;
+    /// The subscriber or staff move the wallet to the UPP, or a newcomer moves one and then loses the line.
+    Migrate migrate = 0;
 }
 
 impl FlowWeights {

@@ -29,6 +29,7 @@ mod flows;
 mod gate;
 mod idle;
 mod losses;
+mod migration;
 mod month;
 mod newcomers;
 mod old_orders;

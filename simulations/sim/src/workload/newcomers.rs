@@ -8,7 +8,7 @@ use mpss_core::amount::yuan;
 use mpss_core::staff::built_in::{self, AGENT};
 use mpss_domain::command::{ApplyImportPage, StartImport};
 use mpss_domain::migration::{CHAIN_END, ImportPage, ImportSummary, ImportedAccount, ImportedSubscriber, chain_link};
-use mpss_domain::{AccountKind, Command, LogTime, Money, Msisdn, State};
+use mpss_domain::{AccountId, AccountKind, Command, LogTime, Money, Msisdn, State};
 use mpss_partners::identity::Citizen;
 use mpss_routing::subscribers_of;
 use mpss_runtime::{Clock, Random};
@@ -30,11 +30,11 @@ use crate::world::SeededRandom;
 /// The positions among a province's numbers that newcomers have; after those of the attackers' victims.
 const POSITIONS: [u64; 2] = [30_000, 1_000_000];
 /// The money with which a newcomer starts, in fen.
-const BALANCE: i64 = 3_000;
+pub(super) const BALANCE: i64 = 3_000;
 /// The operator who imports.
 const OPERATOR: &str = "wei";
 /// Time in which an order is delivered and an SMS arrives if there is no fault.
-const SETTLING: Duration = Duration::from_millis(700);
+pub(super) const SETTLING: Duration = Duration::from_millis(700);
 
 impl SubscriberWorkload {
     fn new_number(&self, random: &SeededRandom) -> Msisdn {
@@ -42,8 +42,8 @@ impl SubscriberWorkload {
         subscribers_of(&number_plan(), self.me.home).at(position).expect("a province has a million numbers")
     }
 
-    /// Has a newcomer open a wallet, buy, and take money out in one of four ways. A refund of the purchase follows.
-    pub(super) async fn leave(&self, key: &str, random: &SeededRandom) -> Option<()> {
+    /// Has a newcomer open a wallet here and buy. Returns `None` if that fails, or if the UPP keeps all wallets.
+    pub(super) async fn newcomer(&self, key: &str, random: &SeededRandom) -> Option<Box<Self>> {
         if self.session.country().plan().upp_accounts.contains(&self.me.home) {
             return None;
         }
@@ -52,10 +52,15 @@ impl SubscriberWorkload {
         let account = self.as_staff(&format!("{key}-open"), &open).await?.text("account_id");
         self.as_staff(&format!("{key}-cash"), &endpoints::top_up_in_cash(&account, &yuan(BALANCE))).await?;
         let me = SimSubscriber { msisdn, home: self.me.home, account };
-        let mut leaver = Box::new(Self::new(self.session.clone(), me, self.fixtures.clone(), self.rules.clone()));
-        Box::pin(leaver.buy(Flow::National, &format!("{key}-buy"), random)).await;
+        let mut newcomer = Box::new(Self::new(self.session.clone(), me, self.fixtures.clone(), self.rules.clone()));
+        Box::pin(newcomer.buy(Flow::National, &format!("{key}-buy"), random)).await;
         self.session.country().clock().sleep(SETTLING).await;
+        Some(newcomer)
+    }
 
+    /// Has a newcomer take money out in one of four ways. A refund of the purchase follows.
+    pub(super) async fn leave(&self, key: &str, random: &SeededRandom) -> Option<()> {
+        let mut leaver = Box::pin(self.newcomer(key, random)).await?;
         let close = endpoints::close_account(&leaver.me.account, PASSWORD);
         let way = random.below(4);
         if way < 2 && !Box::pin(leaver.bind_card(key, random)).await {
@@ -75,7 +80,7 @@ impl SubscriberWorkload {
     }
 
     /// Sends a request of staff to the home province. Returns `None` unless it succeeds.
-    async fn as_staff<T>(&self, key: &str, request: &Request<T>) -> Option<ClientResponse> {
+    pub(super) async fn as_staff<T>(&self, key: &str, request: &Request<T>) -> Option<ClientResponse> {
         let addressed = ClientRequest::new(STAFF, Flow::Leave.name(), self.me.home, key, request);
         // A JSON body alone would lose the headers.
         let addressed = ClientRequest { body: Body::Prepared(request.cast()), ..addressed };
@@ -105,12 +110,19 @@ impl SubscriberWorkload {
     }
 
     /// Has the ISMP terminate the line, after which the former owner claims cash.
-    async fn lose_line(&self, key: &str) -> Option<()> {
+    pub(super) async fn lose_line(&self, key: &str) -> Option<()> {
         let event = json!({ "msisdn": self.me.msisdn, "event": "terminated", "sequence": 1 });
         let report: Request = Request::post("/v1/ismp/line-events", event);
         self.as_staff(&format!("{key}-line"), &report.signed(&ISMP_KEY)).await?;
+        // The money of a wallet at the UPP moves to a new one.
+        let id: AccountId = self.me.account.parse().ok()?;
+        let find = |state: &State| {
+            let wallet = state.former_owner_of(id)?.wallet;
+            (wallet == id || !state.account(id)?.available.is_positive()).then_some(wallet)
+        };
+        let wallet = self.wait_for(self.me.home, find).await.unwrap_or(id);
         let claim = json!({ "amount": yuan(BALANCE / 2), "to": format!("agent:{}", AGENT.name) });
-        let claim: Request = Request::post(format!("/v1/accounts/{}/claims", self.me.account), claim);
+        let claim: Request = Request::post(format!("/v1/accounts/{wallet}/claims"), claim);
         self.as_staff(key, &claim).await.map(drop)
     }
 

@@ -218,6 +218,8 @@ impl SubscriberWorkload {
             Flow::Incident => self.refund_incident(key, random).await,
             Flow::Leave => drop(Box::pin(self.leave(key, random)).await),
             Flow::Import => drop(Box::pin(self.import(key, random)).await),
+            Flow::CancelDraw => Box::pin(self.cancel_draw(key, random)).await,
+            Flow::Migrate => Box::pin(self.migrate(key, random)).await,
         }
     }
 

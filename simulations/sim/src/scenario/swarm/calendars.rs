@@ -94,7 +94,7 @@ impl Draw<'_> {
                 scenario.workload.weights.top_up = 0;
             }
             Calendar::Corporate => {
-                scenario.corporate = Some(Corporate { months: *random.pick(&[1, 2]), members: 4 });
+                scenario.corporate = Some(Corporate { months: *random.pick(&[1, 2]), members: 4, restore: false });
                 scenario.topology.hot_ms = 0;
             }
             Calendar::Compliance => {

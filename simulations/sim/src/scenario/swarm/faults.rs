@@ -25,7 +25,8 @@ pub(super) fn suits(kind: FaultKind, calendar: Calendar) -> bool {
         Crash | Restart | Isolation | ProvinceCut | Duplication | Reordering | LeadershipHandedOver => true,
         SpTwice | IsmpTwice | BankTwice | RechargeTwice => true,
         CrashAtWork => matches!(calendar, Calendar::Midnights | Calendar::CustomerService | Calendar::Month),
-        Restore | PositionsCorrected => calendar == Calendar::Midnights,
+        Restore => matches!(calendar, Calendar::Midnights | Calendar::Corporate),
+        PositionsCorrected => calendar == Calendar::Midnights,
         Loss | ClockJump | SpLate | IsmpLoses | IsmpLate | BankLoses | BankLate => {
             RANDOM.contains(&calendar) || calendar == Calendar::CustomerService
         }
@@ -50,9 +51,12 @@ fn percent(kind: FaultKind, scenario: &Scenario) -> u32 {
     let has = |other: FaultKind| scenario.faults.rules.iter().any(|rule| rule.kind == other);
     let (is_possible, percent) = match kind {
         _ if !flows_over(kind).is_empty() => (flows_over(kind).iter().any(|flow| weights.weight(*flow) > 0), 40),
-        UppLoses | UppLate | UppTwice | UppRefuses => (!scenario.topology.upp_accounts.is_empty(), 40),
+        UppLoses | UppLate | UppTwice | UppRefuses => {
+            (!scenario.topology.upp_accounts.is_empty() || weights.migrate > 0, 40)
+        }
         Crash => (true, 60),
         ProvinceCut | CrashAtWork => (true, 35),
+        Restore if scenario.corporate.is_some() => (true, 60),
         Restore => (true, 20),
         PositionsCorrected => (has(Restore), 50),
         BitFlipLog | BitFlipSnapshot | OlderDisk | SecondCopy | MachineReplaced | DeafLeader | BitFlipMessage
@@ -71,6 +75,13 @@ impl Draw<'_> {
         for kind in drawn_kinds().filter(|kind| suits(*kind, calendar)) {
             let Some(random) = self.choose(kind.name(), percent(kind, &self.scenario)) else { continue };
             let scenario = &mut self.scenario;
+            // The corporate workload chooses the time of its restore, which drops most properties for later months.
+            if let Some(section) = scenario.corporate.as_mut().filter(|_| kind == Restore) {
+                section.restore = true;
+                section.months = 1;
+                self.names.push(kind.name());
+                continue;
+            }
             let weights = &mut scenario.workload.weights;
             if let Some(flow) = flows_over(kind).iter().find(|flow| weights.weight(**flow) > 0) {
                 let others = weights.total() - u64::from(weights.weight(*flow));

@@ -42,11 +42,13 @@ pub(super) const FEATURES: &[Feature] = &[
     flows("bills", 12, ANY, &[Flow::Bills]),
     flows("shopping", 12, ANY, &[Flow::Shopping]),
     flows("draws", 12, ANY, &[Flow::Bets]),
+    flows("cancelled-draws", 12, RANDOM, &[Flow::CancelDraw]),
     flows("payment-codes", 12, NO_COMPLIANCE, &[Flow::Codes]),
     flows("sp-charges", 20, ANY, &[Flow::SpCharge]),
     flows("disputes", 20, NO_MONTH, &[Flow::Dispute]),
     flows("incidents", 15, ANY, &[Flow::Incident]),
     flows("leavers", 15, RANDOM, &[Flow::Leave]),
+    flows("migrations", 12, RANDOM, &[Flow::Migrate]),
     flows("imports", 8, RANDOM, &[Flow::Import]),
     Feature {
         configure: |scenario, _| scenario.topology.hot_ms = 1_000,

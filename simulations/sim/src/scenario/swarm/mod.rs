@@ -248,7 +248,7 @@ mod tests {
                     Some("bank") => weights.card + weights.bank_top_up > 0,
                     Some("ismp") => weights.bill > 0,
                     Some("recharge") => weights.recharge > 0,
-                    Some("upp") => !scenario.topology.upp_accounts.is_empty(),
+                    Some("upp") => !scenario.topology.upp_accounts.is_empty() || weights.migrate > 0,
                     _ => continue,
                 };
                 assert!(has_traffic, "seed {seed}: {injection:?}");

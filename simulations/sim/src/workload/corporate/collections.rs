@@ -16,7 +16,7 @@ use crate::oracle::month::{Failure, WORK};
 const BANK_TIMEOUT_MS: u64 = 20_500;
 
 /// Returns the time of the last draw or retry that is scheduled for `today`.
-fn last_attempt_on(state: &State, today: BusinessDay) -> Option<LogTime> {
+pub(super) fn last_attempt_on(state: &State, today: BusinessDay) -> Option<LogTime> {
     let mut times = Vec::new();
     for payer in state.payers() {
         times.push(collection_time(payer.next_cycle));

@@ -10,6 +10,7 @@
 mod bills;
 mod collections;
 mod members;
+mod restore;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use super::finance::FinanceWorkload;
 use super::fixtures::Fixtures;
 use super::idle::{MORNING_MS, idle_state};
 use crate::country::{Country, number_plan};
+use crate::faults::Supervisor;
 use crate::oracle::corporate::{COLLECTED, Model, day_of_month};
 use crate::oracle::month::{Failure, WORK};
 use crate::scenario::Corporate;
@@ -109,14 +111,14 @@ impl CorporateWorkload {
     }
 
     /// Runs days until all months are billed and paid.
-    pub(crate) async fn run(mut self, mut crowd: Crowd) {
-        if let Err(failure) = Box::pin(self.run_days(&mut crowd)).await {
+    pub(crate) async fn run(mut self, mut crowd: Crowd, supervisor: Supervisor) {
+        if let Err(failure) = Box::pin(self.run_days(&mut crowd, &supervisor)).await {
             let ((property, clause), what) = self.client.with_books(failure);
             self.country().oracles().report_violation(property, clause, what);
         }
     }
 
-    async fn run_days(&mut self, crowd: &mut Crowd) -> Result<(), Failure> {
+    async fn run_days(&mut self, crowd: &mut Crowd, supervisor: &Supervisor) -> Result<(), Failure> {
         // The number of months that have ended.
         let mut months = 0;
         loop {
@@ -127,7 +129,11 @@ impl CorporateWorkload {
                     tokio::join!(Box::pin(self.end_month(months, Month::of(today).minus(1))), crowd.run_day()).0?;
                 }
             }
-            Box::pin(self.collect(months, today)).await?;
+            if self.section.restore && months == 1 && day_of_month(today) == COLLECTION_DAY {
+                Box::pin(self.collect_across_restore(supervisor, today)).await?;
+            } else {
+                Box::pin(self.collect(months, today)).await?;
+            }
             let state = self.client.idle_state().await?;
             self.model.end_day(self.client.country(), today);
             self.model.check(self.country(), &state)?;

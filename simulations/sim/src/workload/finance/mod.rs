@@ -70,9 +70,10 @@ impl FinanceWorkload {
 
     fn parties_with_files(&self) -> Vec<Counterparty> {
         let mut parties = vec![Counterparty::Bank, Counterparty::Ismp, Counterparty::Recharge];
-        parties
-            .extend(self.country().plan().upp_accounts.contains(&self.province).then_some(Counterparty::UppAccounts));
-        parties.extend(self.country().plan().ocs.contains(&self.province).then_some(Counterparty::Ocs));
+        let plan = self.country().plan();
+        let has_upp = plan.has_migrations || plan.upp_accounts.contains(&self.province);
+        parties.extend(has_upp.then_some(Counterparty::UppAccounts));
+        parties.extend(plan.ocs.contains(&self.province).then_some(Counterparty::Ocs));
         parties.retain(|_| !self.province.is_national());
         parties
     }

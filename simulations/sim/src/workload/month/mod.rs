@@ -8,7 +8,7 @@ mod business;
 mod corrections;
 mod coverage;
 mod office;
-mod payouts;
+pub(super) mod payouts;
 mod suspense;
 mod terms;
 

@@ -100,7 +100,7 @@ pub(super) async fn pay(client: &Client, random: &SeededRandom, may_record: bool
 }
 
 /// Sets a new account for a payee that has none, or whose payout was returned.
-async fn ensure_account(
+pub(in crate::workload) async fn ensure_account(
     client: &Client,
     state: &State,
     payee: &Counterparty,
