@@ -78,7 +78,13 @@ impl Stock {
             return None;
         }
         let price = order.amount.as_fen() / i64::from(order.quantity);
-        let pieces = i64::from(order.quantity) - order.refunded.as_fen() / price;
+        // Revealed cards that a dispute refunds stay with their order.
+        let events = order.timeline.iter().map(|entry| entry.event);
+        let kept = events.skip_while(|event| *event != OrderEvent::CardsRevealed).map(|event| match event {
+            OrderEvent::Refunded(_, amount) => amount.as_fen(),
+            _ => 0,
+        });
+        let pieces = i64::from(order.quantity) - (order.refunded.as_fen() - kept.sum::<i64>()) / price;
         let cards = state.cards_of(id).map(|cards| i64::try_from(cards.len()).unwrap_or(i64::MAX));
         let right = match order.status {
             OrderStatus::Delivered | OrderStatus::PartlyRefunded | OrderStatus::Refunded => cards == Some(pieces),

@@ -1,6 +1,6 @@
 //! Used products are not refunded, and refunded products are not used. An order is neither reversed nor refunded after
-//! its cards are revealed, is not reversed after a ticket is checked, and refunds no more tickets than remain. The
-//! check reads only order events.
+//! its cards are revealed, is not reversed after a ticket is checked, and refunds no more tickets than remain. Only
+//! a dispute refunds a revealed card, because the buyer learns only from the PIN that it is invalid (decision 0806).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,7 +70,12 @@ impl Property for UsedProducts {
             let JournalBody::OrderMoved { order: id, event } = record.body else { continue };
             let Some(order) = entry.state.order(id) else { continue };
             let used = self.orders.entry(id).or_default();
-            if let Some(what) = used.happens(event, order.amount, i64::from(order.quantity)) {
+            let is_invalid_card = used.revealed
+                && matches!(event, OrderEvent::RefundRequested(refund, _)
+                    if entry.state.disputes_of_order(id).any(|row| row.refunds.contains(&refund)));
+            if let Some(what) =
+                used.happens(event, order.amount, i64::from(order.quantity)).filter(|_| !is_invalid_card)
+            {
                 violations.push(format!("entry {} of {province}: {id}: {what}", entry.index));
             }
         }
