@@ -66,7 +66,7 @@ impl Step<'_> {
         Ok(Outcome::Award(id))
     }
 
-    /// Returns `true` for a delivered bet whose stake nobody has asked to return.
+    /// Returns `true` for a delivered bet with no pending return of its stake.
     fn is_standing_bet(&self, order: &Order) -> bool {
         let has_overdue_refund = order
             .timeline

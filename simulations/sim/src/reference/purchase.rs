@@ -101,7 +101,7 @@ impl<'a> Step<'a> {
         if self.sells_from_vault(product.id) {
             require(self.for_sale(product.id).len() >= purchase.quantity as usize, Refusal::OutOfStock)?;
         }
-        // Orders that nobody has confirmed yet may take only a part of the stock and of the SP's daily limit.
+        // Unconfirmed orders may take only a part of the stock and of the SP's daily limit.
         let is_unconfirmed = matches!(purchase.kind, PurchaseKind::Confirmed(_));
         self.follow_refusal(|found| is_unconfirmed && found == Refusal::PasswordNeeded)?;
         self.check_bill(terms, purchase.kind.bill())?;

@@ -207,7 +207,7 @@ impl<'a> Runner<'a> {
     /// Fails a fault that does not meet its message, because the case has then not tested what it states.
     async fn await_armed_faults(&mut self) {
         for (step, begun) in std::mem::take(&mut self.armed) {
-            let result = self.interpreter.within(self.patience(), begun).await.and_then(Result::ok);
+            let result = self.interpreter.within(self.fault_timeout(), begun).await.and_then(Result::ok);
             if let Err(reason) = result.unwrap_or_else(|| Err(super::races::never_sent(step))) {
                 self.fail_fault(step, reason);
             }
@@ -229,7 +229,7 @@ impl<'a> Runner<'a> {
         for (step, id) in std::mem::take(&mut self.interpreter.duplicates) {
             let arrived = interceptor.duplicated(id, step.count("times").unwrap_or(1));
             if self.row(step).status == StepStatus::Passed
-                && self.interpreter.within(self.patience(), arrived).await.is_none()
+                && self.interpreter.within(self.fault_timeout(), arrived).await.is_none()
             {
                 let cause = "its sender has crashed, or its receiver was unreachable";
                 self.fail_fault(step, format!("{} has not arrived twice: {cause}", step.name()));
@@ -238,7 +238,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Returns the time for which a fault may still wait for its message.
-    fn patience(&self) -> Duration {
+    fn fault_timeout(&self) -> Duration {
         if self.has_failed { Duration::ZERO } else { self.interpreter.bed.timing().step_timeout }
     }
 
