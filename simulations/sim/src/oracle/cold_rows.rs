@@ -63,8 +63,10 @@ impl Shadows {
             .collect();
         let journal: Vec<_> =
             entry.journal.iter().filter(|record| !matches!(record.body, JournalBody::Cold(_))).cloned().collect();
-        if journal.len() != applied.journal.len() || !journal.iter().zip(&applied.journal).all(is_same) {
-            violations.push(format!("its journal is {journal:?}, and {:?} with all rows in memory", applied.journal));
+        let equal = journal.iter().zip(&applied.journal).take_while(|pair| is_same(*pair)).count();
+        if equal < journal.len().max(applied.journal.len()) {
+            let [cold, warm] = [&journal, &applied.journal].map(|records| records.get(equal));
+            violations.push(format!("record {equal} is {cold:?}, but {warm:?} with all rows in memory"));
         }
         applied.journal = journal;
         let violations =
