@@ -48,9 +48,10 @@ impl CorporateWorkload {
     ) -> Result<(), Failure> {
         let settlement = Box::pin(self.prepare_payout()).await?;
         let restored = Box::pin(self.take_backup()).await?;
-        if let Some(row) = &settlement {
-            Box::pin(self.pay_out(row)).await?;
-        }
+        let paid = match settlement {
+            Some(row) => Box::pin(self.pay_out(&row)).await?.then_some(row),
+            None => None,
+        };
         let before = self.model.companies[0].debited(self.country());
         Box::pin(self.prepay(0, 3_000)).await?;
         let prepaid = self.model.companies[0].debited(self.country()) - before;
@@ -65,7 +66,7 @@ impl CorporateWorkload {
         Box::pin(supervisor.roll_back(self.country(), self.client.province, restored)).await;
         self.client.idle_state().await?;
         Box::pin(self.next_day()).await?;
-        Box::pin(self.release_payouts(today, settlement)).await?;
+        Box::pin(self.release_payouts(today, paid)).await?;
         Box::pin(self.book_prepayment(prepaid)).await?;
         Box::pin(self.release_collections()).await
     }
@@ -100,12 +101,17 @@ impl CorporateWorkload {
         Err((RECOVERS, format!("the backup does not reach entry {index}")))
     }
 
-    async fn pay_out(&self, row: &Settlement) -> Result<(), Failure> {
+    /// Submits a payout file. Returns `false` if the bank rejects it without a cause, as it sometimes does.
+    async fn pay_out(&self, row: &Settlement) -> Result<bool, Failure> {
         let body = json!({ "settlement_ids": [row.id.to_string()], "format": "csv" });
         let file = self.call(Request::post("/v1/payout-files", body)).await?.bytes;
         let instruction = Instruction::read(&String::from_utf8_lossy(&file));
         let submitted = instruction.and_then(|file| self.country().rails().with_custody(|bank| bank.submit(&file)));
-        submitted.map(drop).map_err(|reason| (WORK, format!("the bank refuses the payout of {}: {reason}", row.id)))
+        match submitted {
+            Ok(_) => Ok(true),
+            Err(reason) if reason.starts_with("MS03") => Ok(false),
+            Err(reason) => Err((WORK, format!("the bank refuses the payout of {}: {reason}", row.id))),
+        }
     }
 
     /// Imports the custody statement of the lost day and ends the hold, after which `paid` must have nothing left to pay.
