@@ -42,7 +42,6 @@ pub(super) const FEATURES: &[Feature] = &[
     flows("bills", 12, ANY, &[Flow::Bills]),
     flows("shopping", 12, ANY, &[Flow::Shopping]),
     flows("draws", 12, ANY, &[Flow::Bets]),
-    flows("cancelled-draws", 12, RANDOM, &[Flow::CancelDraw]),
     flows("payment-codes", 12, NO_COMPLIANCE, &[Flow::Codes]),
     flows("sp-charges", 20, ANY, &[Flow::SpCharge]),
     flows("disputes", 20, NO_MONTH, &[Flow::Dispute]),
@@ -53,6 +52,12 @@ pub(super) const FEATURES: &[Feature] = &[
     Feature {
         configure: |scenario, _| scenario.topology.hot_ms = 1_000,
         ..flows("old-orders", 20, &[OneDay, Midnights, LongCut, CustomerService], &[Flow::Repeat, Flow::Forgery])
+    },
+    // The refund of an evicted bet may wait a tick for its row. The state without eviction, with which the properties
+    // compare, cannot wait with it. This follows `old-orders`, whose setting it overrides.
+    Feature {
+        configure: |scenario, _| scenario.topology.hot_ms = 0,
+        ..flows("cancelled-draws", 12, RANDOM, &[Flow::CancelDraw])
     },
     Feature {
         configure: |scenario, random| scenario.topology.ocs = some_provinces(scenario, random),
