@@ -469,7 +469,7 @@ def test_sms_that_the_tester_does_not_confirm_does_not_pass_and_the_money_is_ret
     expect("the question after an empty line", tester.question(), question)
     if ending == "hangup":
         os.close(tester.terminal)
-        assert tester.process.wait(RUN_TIMEOUT) > 0
+        assert tester.process.wait(RUN_TIMEOUT) == 1
     else:
         tester.type("n\n" if ending == "denial" else "\x03")
         assert ("the tester has not seen this SMS" if ending == "denial" else "the run was interrupted") in tester.finish(1)
@@ -514,7 +514,7 @@ def test_clean_up_that_fails_fails_the_run(nation):
     group, environment = nation.groups["44"], nation.with_real_partners(["18922000014"]) | {"step_timeout_ms": 5000}
     with lossy_relay(group.hosts[0], PUBLIC) as relay:
         environment["provinces"]["44"]["public_urls"] = [relay.url]
-        tester = Tester(nation, environment, scenario("stranded", ["open alice in=44", "top-up alice amount=4.00", 'see-sms alice "钱包"']), "stranded")
+        tester = Tester(nation, environment, scenario("stranded", ["open alice in=44 within=60s", "top-up alice amount=4.00 within=60s", 'see-sms alice "钱包"']), "stranded")
         tester.answer_until("Has")
         relay.losses = float("inf")
         tester.type("y\n")

@@ -163,12 +163,13 @@ impl CleanUp<'_> {
                 "reserved" | "paid" | "delivering" | "delivered" | "partly_refunded" => {
                     let is_own_bet =
                         order["product"]["application"] == "lottery" && self.changes.orders.contains_key(id);
-                    match self.request_return(province, &order).await {
-                        Err(reason) if is_own_bet => {
-                            self.keep(format!("bet {id} is not returned: {reason}"));
+                    match self.request_return(province, &order).await? {
+                        Some(obstacle) if is_own_bet => {
+                            self.keep(format!("bet {id} is not returned: {obstacle}"));
                             return Ok(());
                         }
-                        requested => requested?,
+                        Some(obstacle) => return Err(obstacle),
+                        None => {}
                     }
                 }
                 _ => return Ok(()),
@@ -180,8 +181,9 @@ impl CleanUp<'_> {
         }
     }
 
-    /// Requests a reversal, or else a refund of the rest: as customer service, or else as the merchant.
-    async fn request_return(&self, province: ProvinceId, order: &Value) -> Result<(), String> {
+    /// Requests a reversal, or else a refund of the rest: as customer service, or else as the merchant. Returns
+    /// the reason if the order cannot be returned, and an error if the province has not responded.
+    async fn request_return(&self, province: ProvinceId, order: &Value) -> Result<Option<String>, String> {
         let environment = &self.nation.environment;
         let id = text(&order["order_id"]);
         let sp = text(&order["product"]["sp_id"]);
@@ -194,14 +196,14 @@ impl CleanUp<'_> {
                 let reversal = endpoints::sp_reverse_order(id, REASON);
                 (Caller::Sp(sp.to_owned()), reversal, endpoints::sp_refund_order(id, &rest, REASON))
             }
-            Err(reason) => return Err(format!("{rest} yuan stay with the merchant, because {reason}")),
+            Err(reason) => return Ok(Some(format!("{rest} yuan stay with the merchant, because {reason}"))),
         };
         let reversed = Box::pin(self.nation.exchange(province, caller.clone(), reversal)).await?;
         if reversed.is_success() || reversed.code() == "already_reversed" {
-            return Ok(());
+            return Ok(None);
         }
         let refunded = self.nation.call(province, caller, refund).await;
-        refunded.map(drop).map_err(|_| format!("the reversal of {rest} yuan was refused ({})", reversed.code()))
+        Ok(refunded.err().map(|_| format!("the reversal of {rest} yuan was refused ({})", reversed.code())))
     }
 
     async fn return_upp_order(&self, number: &str, msisdn: Msisdn) -> Result<(), String> {

@@ -104,9 +104,13 @@ impl<'a> DeployedTestBed<'a> {
     pub(super) async fn into_changes(self) -> Changes {
         let deadline = Instant::now() + self.nation.step_timeout();
         loop {
-            let next = self.changes.lock().undecided.values().next().cloned();
-            let Some(call) = next.filter(|_| Instant::now() < deadline) else { break };
-            Box::pin(self.send_and_note(call)).await;
+            let calls: Vec<_> = self.changes.lock().undecided.values().cloned().collect();
+            if calls.is_empty() || Instant::now() >= deadline {
+                break;
+            }
+            for call in calls {
+                Box::pin(self.send_and_note(call)).await;
+            }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         self.changes.into_inner()
