@@ -99,7 +99,7 @@ pub enum Outcome {
     Different,
     /// A property is violated.
     Violated,
-    /// The fault met no message.
+    /// The fault met no message, or its duplicate did not arrive.
     Missed,
     /// The simulator has failed.
     Inconclusive,
@@ -414,7 +414,7 @@ pub fn not_covered(explorations: &[Exploration]) -> Vec<String> {
         (hit, format!("other faults at the messages that a step already hits ({hit})")),
         (unrun, format!("{unrun} single faults, and the pairs, after the first violation")),
         (pairs, format!("{pairs} of {possible} pairs of faults; --pairs sets the budget")),
-        (missed, format!("{missed} faults that met no message")),
+        (missed, format!("{missed} faults that had no effect")),
         (different, format!("the steps after the different result, in {different} runs")),
         (1, "three or more faults, other seeds, disks, replication and background messages".to_owned()),
     ];

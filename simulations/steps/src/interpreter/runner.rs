@@ -207,7 +207,8 @@ impl<'a> Runner<'a> {
     /// Fails a fault that does not meet its message, because the case has then not tested what it states.
     async fn await_armed_faults(&mut self) {
         for (step, begun) in std::mem::take(&mut self.armed) {
-            let result = self.interpreter.within(self.fault_timeout(), begun).await.and_then(Result::ok);
+            let timeout = if self.has_failed { Duration::ZERO } else { self.interpreter.bed.timing().step_timeout };
+            let result = self.interpreter.within(timeout, begun).await.and_then(Result::ok);
             if let Err(reason) = result.unwrap_or_else(|| Err(super::races::never_sent(step))) {
                 self.fail_fault(step, reason);
             }
@@ -228,18 +229,15 @@ impl<'a> Runner<'a> {
         self.join().await;
         for (step, id) in std::mem::take(&mut self.interpreter.duplicates) {
             let arrived = interceptor.duplicated(id, step.count("times").unwrap_or(1));
-            if self.row(step).status == StepStatus::Passed
-                && self.interpreter.within(self.fault_timeout(), arrived).await.is_none()
+            // After another failure, the copy may still be on its way.
+            if !self.has_failed
+                && self.row(step).status == StepStatus::Passed
+                && self.interpreter.within(bed.timing().step_timeout, arrived).await.is_none()
             {
                 let cause = "its sender has crashed, or its receiver was unreachable";
                 self.fail_fault(step, format!("{} has not arrived twice: {cause}", step.name()));
             }
         }
-    }
-
-    /// Returns the time for which a fault may still wait for its message.
-    fn fault_timeout(&self) -> Duration {
-        if self.has_failed { Duration::ZERO } else { self.interpreter.bed.timing().step_timeout }
     }
 
     fn fail_fault(&mut self, step: &Step, reason: String) {
