@@ -65,7 +65,8 @@ impl Shadows {
             entry.journal.iter().filter(|record| !matches!(record.body, JournalBody::Cold(_))).cloned().collect();
         let equal = journal.iter().zip(&applied.journal).take_while(|pair| is_same(*pair)).count();
         if equal < journal.len().max(applied.journal.len()) {
-            let [cold, warm] = [&journal, &applied.journal].map(|records| records.get(equal));
+            let cold = journal.get(equal);
+            let warm = applied.journal.get(equal);
             violations.push(format!("record {equal} is {cold:?}, but {warm:?} with all rows in memory"));
         }
         applied.journal = journal;

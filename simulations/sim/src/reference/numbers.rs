@@ -69,7 +69,9 @@ impl Step<'_> {
     /// Checks the ported numbers after a line event.
     pub(super) fn check_port_event(&mut self, &RecordLineEvent { msisdn, event, .. }: &RecordLineEvent) {
         let mut expected = ports_of(self.before);
-        if let (LineEvent::Ported(operator), None) = (event, self.found.refusal()) {
+        if let LineEvent::Ported(operator) = event
+            && self.found.refusal().is_none()
+        {
             expected.insert(msisdn, PortedNumber { msisdn, operator, day: self.today });
         }
         self.expect_ports(&expected, &ports_of(self.found.state));

@@ -5,7 +5,7 @@ mod one_party_dead;
 #[path = "../simulator.rs"]
 mod simulator;
 
-use simulator::{count, passes};
+use simulator::{count, passes, simulate};
 
 /// Sweeps seeds 1 to `last` of a scenario at its full length.
 fn sweep(scenario: &str, last: u64, model_percent_min: u64) {
@@ -58,6 +58,22 @@ fn swarm_violates_no_property_and_its_link_faults_meet_requests() {
     assert_production_features_ran(&report);
     for flow in ["bill", "card", "award", "recharge", "upp", "sp_charge", "dispute", "incident", "leave"] {
         assert!(count(&report, flow) > 0, "{flow}: {report}");
+    }
+}
+
+#[test]
+fn rare_features_of_the_swarm_move_money() {
+    for (seed, commands) in [
+        (16, &["CancelDraw"][..]),
+        (30, &["MigrateWallet", "MigrateWallets", "RecordLineEvent"]),
+        (45, &["ReleasePayouts", "BookLostPrepayment", "ReleaseCollection"]),
+    ] {
+        let output = simulate(&["sweep", "--seeds", &format!("{seed}..{seed}"), "--require=money"]);
+        let report = String::from_utf8_lossy(&output.stdout);
+        let missing: Vec<&str> =
+            report.split([',', ' ', '\n']).filter_map(|word| word.strip_prefix("money:")).collect();
+        assert!(report.contains("1 seeds, 0 violations") && !missing.is_empty(), "{report}");
+        assert!(commands.iter().all(|command| !missing.contains(command)), "seed {seed}: {missing:?}");
     }
 }
 
