@@ -177,7 +177,8 @@ pub fn exit_code(done: Result<(), Failure>, printer: &mut Printer) -> ExitCode {
         Err(failure) => {
             printer.write_result(false, &failure.message);
             printer.flush();
-            eprintln!("mpss: {failure}");
+            // `eprintln!` panics once the terminal has closed, and the exit code would be lost.
+            Printer::to(Box::new(std::io::stderr())).line(format!("mpss: {failure}"));
             failure.exit.into()
         }
     }
