@@ -207,7 +207,13 @@ impl Office {
     /// Sets the account to which `party` is paid.
     pub(super) async fn set_payee(&self, party: &str, name: &str, number: &str) -> Result<(), Failure> {
         let account = json!({ "name": name, "bank": BANK, "number": number });
-        self.send(Request::put(format!("/v1/agreements/{party}/payout-account"), account)).await.map(drop)
+        let request = || Request::put(format!("/v1/agreements/{party}/payout-account"), account.clone());
+        let response = Box::pin(self.caller.send(&self.nodes, &request())).await?;
+        // The leader may adopt a province's published account between the request and its approval.
+        if response.code() == "approval_outdated" {
+            return self.send(request()).await.map(drop);
+        }
+        if response.is_success() { Ok(()) } else { Err(Failure::check(format!("{:?}: {response}", request()))) }
     }
 
     /// Has the bank book `fen` on the custody account. `kind` is `credits` or `interest`.
