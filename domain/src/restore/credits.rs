@@ -49,7 +49,8 @@ pub(super) enum Purpose {
 
 impl State {
     /// Returns the credits of the lost period that may be a sweep, a held prize or a held refund, and are neither
-    /// resolved, claimed nor assigned to a subscriber, oldest first. The negated item of each is its amount.
+    /// resolved nor claimed, oldest first. One that is assigned to a subscriber can only be a held refund of that
+    /// subscriber. The negated item of each is its amount.
     pub fn lost_credits(&self) -> impl Iterator<Item = &Difference> {
         self.open_differences().filter(|row| is_lost_credit(self, row))
     }
@@ -261,10 +262,9 @@ pub(crate) fn check_not_paid_by_lost_group(
 fn is_lost_credit(state: &State, row: &Difference) -> bool {
     let is_sweep_or_prize =
         || row.counterparty == Counterparty::UppAccounts || held_prizes(state).any(|prize| prize.amount == -row.item);
-    let is_unassigned = row.msisdn.is_none();
     may_be_lost_credit(state, row)
-        && (is_unassigned && is_credit(row) && is_sweep_or_prize()
-            || (is_unassigned || row.case.is_some()) && refunds_like(state, row, row.msisdn).next().is_some())
+        && (row.msisdn.is_none() && is_credit(row) && is_sweep_or_prize()
+            || refunds_like(state, row, row.msisdn).next().is_some())
 }
 
 /// Returns the purpose of each of `credits`, which are among [`State::lost_credits`]. A credit pays a held refund or
