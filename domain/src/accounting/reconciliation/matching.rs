@@ -109,9 +109,10 @@ pub struct Matcher<'a> {
     dispute_lines: BTreeMap<Key, u64>,
     /// All entries, for a custody statement.
     entries: Vec<(ClearingKind, Side)>,
-    /// The number of lost refunds that a release has offset and that are still to be read, by our id, their id and amount.
+    /// The lost refunds that a release has offset and that are still to be read, by our id, their id and amount. Each has
+    /// the number of the entry that it seemed to repeat, if any, because that is the key of its difference.
     /// Such a line may name its debit, and must not be taken for a later refund of that debit.
-    offset_refunds: BTreeMap<(String, String, Money), usize>,
+    offset_refunds: BTreeMap<(String, String, Money), Vec<Option<u64>>>,
     findings: Findings,
 }
 
@@ -121,9 +122,10 @@ impl<'a> Matcher<'a> {
     pub fn new(state: &'a State, run: &'a Run) -> Self {
         let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id);
         let offset = state.differences_of(run.id).filter(|row| credits::is_offset_refund(state, row));
-        let mut offset_refunds = BTreeMap::new();
-        for line in offset.filter_map(|row| row.theirs.as_deref()) {
-            *offset_refunds.entry((line.our_id.clone(), line.their_id.clone(), line.amount)).or_default() += 1;
+        let mut offset_refunds = BTreeMap::<_, Vec<_>>::new();
+        for (line, ours) in offset.filter_map(|row| Some((row.theirs.as_deref()?, row.ours.as_deref()))) {
+            let key = (line.our_id.clone(), line.their_id.clone(), line.amount);
+            offset_refunds.entry(key).or_default().push(ours.map(|ours| ours.line));
         }
         Self {
             state,
@@ -232,13 +234,14 @@ impl<'a> Matcher<'a> {
         if self.run.counterparty.is_custody() && self.entries.len() <= DIFFERENCES_MAX {
             return self.entries.push((kind, line.side()));
         }
-        let index = match self.offset_refund(kind, [line.our_id, line.their_id], amount) {
-            Some(unread) if *unread > 0 && line.status == "done" => {
-                *unread -= 1;
-                None
-            }
-            _ => self.ours.find(kind, line),
-        };
+        let unread = self.offset_refund(kind, [line.our_id, line.their_id], amount).filter(|_| line.status == "done");
+        if let Some(repeated) = unread.and_then(Vec::pop) {
+            let is_ours = |number: &u64| self.ours.entries.binary_search_by_key(number, |ours| ours.number).is_ok();
+            let side = line.side();
+            let key = repeated.filter(is_ours).map_or_else(|| Key::unmatched(kind, &side), Key::Entry);
+            return self.store(key, side);
+        }
+        let index = self.ours.find(kind, line);
         if line.status != "done" && !self.reserve(Moneyless::NotDone) {
             let Some(index) = index else { return self.findings.count(Class::Matched, amount) };
             if let Some(earlier) = self.attempts.insert(index, line.side()) {
@@ -272,7 +275,7 @@ impl<'a> Matcher<'a> {
     }
 
     /// Returns the entry of [`Self::offset_refunds`] for a line.
-    fn offset_refund(&mut self, kind: ClearingKind, ids: [&str; 2], amount: Money) -> Option<&mut usize> {
+    fn offset_refund(&mut self, kind: ClearingKind, ids: [&str; 2], amount: Money) -> Option<&mut Vec<Option<u64>>> {
         if self.offset_refunds.is_empty() || !matches!(kind, ClearingKind::Void | ClearingKind::Refund) {
             return None;
         }
