@@ -235,7 +235,10 @@ pub(crate) fn check_not_paid_by_lost_group(
     // During a hold, a payment through the provider waits for the release, which compares it with the files.
     let current = state.restore.hold.filter(|_| resolution == Resolution::CreditWallet);
     let holds = state.restore.released.iter().copied().chain(current);
-    let mut holds = holds.filter(|hold| case.is_some_and(|case| case.call.keys.at <= hold.until)).peekable();
+    // A provider may decline a later refund of an earlier payment because the lost group has made it.
+    let paid_at = case.and_then(|case| case.subject.payment()).map(|id| id.issued_at());
+    let began_at = case.map(|case| case.call.keys.at).into_iter().chain(paid_at).min();
+    let mut holds = holds.filter(|hold| began_at.is_some_and(|at| at <= hold.until)).peekable();
     if holds.peek().is_none() || !resolutions::pays_subscriber(state, row, resolution) {
         return Ok(());
     }
