@@ -57,6 +57,7 @@ impl State {
 
     /// Returns the providers' files of the lost period that are missing, were imported too early to be complete, are not
     /// matched, or lack an agreement that parks their differences. A file is needed if it may list a lost credit.
+    /// A held refund also needs the file of the day before, if one is expected.
     #[must_use]
     pub fn unreconciled_files(&self) -> Vec<(Counterparty, BusinessDay)> {
         let Some(hold) = self.restore.hold else { return Vec::new() };
@@ -67,8 +68,8 @@ impl State {
         let credited =
             used.filter(|party| **party == Counterparty::UppAccounts || holds_prizes && credited_by(party).is_some());
         let refunds = self.restore.held_refunds.iter().filter_map(|((.., id), ())| self.call(*id));
-        let refunded = refunds.map(|call| Counterparty::of_rail(call.rail));
-        let providers: BTreeSet<_> = credited.cloned().chain(refunded).collect();
+        let refunded: BTreeSet<_> = refunds.map(|call| Counterparty::of_rail(call.rail)).collect();
+        let providers: BTreeSet<_> = credited.cloned().chain(refunded.iter().cloned()).collect();
         let is_reconciled = |party: &Counterparty, day| {
             self.agreement_on(party, day).is_some_and(Agreement::parks) && matched_run(self, party, day).is_some()
         };
@@ -76,7 +77,13 @@ impl State {
             let (first, last) = lost_days_of(self, hold, party).into_inner();
             (first.0..=last.0).map(move |day| (party.clone(), BusinessDay(day)))
         });
-        files.filter(|(party, day)| !is_reconciled(party, *day)).collect()
+        // The lost group may have found a chargeback in such a file, and paid only the remainder of a refund.
+        let previous = refunded.into_iter().filter(Counterparty::has_chargebacks).filter_map(|party| {
+            let day = BusinessDay(lost_days_of(self, hold, &party).start().0.saturating_sub(1));
+            let is_awaited = self.run_of(&party, day).is_some() && !coverage::is_matched(self, &party, day);
+            is_awaited.then_some((party, day))
+        });
+        previous.chain(files.filter(|(party, day)| !is_reconciled(party, *day))).collect()
     }
 
     /// Returns `true` while work from before the restore may still lead to a credit that the lost group has made: a timer
