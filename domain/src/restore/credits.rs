@@ -137,7 +137,10 @@ fn lost_days_of(state: &State, hold: PayoutHold, party: &Counterparty) -> RangeI
 
 /// Returns the held voids and refunds that the line of `row` may have paid to `msisdn`, or to any subscriber.
 fn refunds_like<'a>(state: &'a State, row: &'a Difference, msisdn: Option<Msisdn>) -> impl Iterator<Item = &'a Call> {
-    let may_be_refund = is_refund(row) || row.counterparty == Counterparty::Ocs && is_credit(row);
+    // A call that was open at the restore point may be booked days after the line that names it.
+    let named = row.case.as_ref().filter(|_| row.ours.is_none());
+    let is_booked = named.is_some_and(|case| case.call.step.is_credit() && case.call.phase == Phase::Approved);
+    let may_be_refund = !is_booked && (is_refund(row) || row.counterparty == Counterparty::Ocs && is_credit(row));
     let keys_of = move |number: Option<Msisdn>| {
         let first = (row.counterparty.key(), -row.item, number.unwrap_or(Msisdn::PLACEHOLDER), CallId::from_bits(0));
         state.restore.held_refunds.iter_from(first).map(|(key, ())| *key).take_while(move |key| {
