@@ -26,6 +26,7 @@ use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject}
 use crate::rails::subjects::{self, CallOutcome};
 use crate::rails::{self, QueryMode, abandon, ocs};
 use crate::restore::credits;
+use crate::restore::held_refunds::{self, LostRefundLines};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -43,6 +44,7 @@ pub struct BeginCalls {
 /// Applies [`crate::Command::BeginCalls`]: marks due calls as sent or queried before transmission. A due call that is
 /// already in flight is treated as timed out. Calls that are not due are skipped.
 pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCalls) -> Outcome {
+    let lost_refunds = LostRefundLines::default();
     for &id in ids {
         if !state.entry.has_capacity() {
             break;
@@ -59,6 +61,9 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             Phase::Ready if may_have_been_sent_by_lost_group(state, call) => assume_sent(state, id),
             Phase::Ready if state.awaits_capture_outcome(call) => postpone(state, id),
             Phase::Ready if state.is_refund_held(call) && !credits::is_to_withhold(state, call) => postpone(state, id),
+            Phase::Ready if let Some(evidence) = lost_refunds.evidence_of(state, call) => {
+                held_refunds::end_unsent(state, id, evidence);
+            }
             Phase::Ready if chargebacks::is_charged_back(state, call) => withhold(state, id),
             Phase::Ready if admission::is_too_late(state, call) => fail_unsent(state, id),
             Phase::Ready => send_first(state, id),

@@ -1,17 +1,15 @@
 //! Books the lost credits that a release lists.
 
-use crate::accounting::balancing::{DifferenceStatus, refunds, suspense};
+use crate::accounting::balancing::{DifferenceStatus, suspense};
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind, Source};
 use crate::accounts::movement;
-use crate::base::ids::{CallId, DifferenceId};
 use crate::base::money::Money;
 use crate::controls::Permit;
 use crate::fulfilment::lottery::awards::credit;
 use crate::ledger::LedgerAccount;
-use crate::rails::{calls, engine, payment_calls};
 use crate::restore::credits::{LostCredit, Purpose, credited_by, difference_of};
-use crate::restore::held_refunds;
+use crate::restore::held_refunds::{self, LostRefund};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
@@ -44,29 +42,8 @@ pub(super) fn book(state: &mut State, lost: &LostCredit, purpose: Purpose) {
             movement::sweep(state, Permit::CORRECTION, wallet, reason, LedgerAccount::Suspense, -amount);
             cdrs::plain(state, CdrKind::SweptToUpp, lost.msisdn, amount).about(lost.difference)
         }
-        Purpose::Refund(id) => return offset_lost_refund(state, id, lost.difference),
+        Purpose::Refund(id) => return held_refunds::end_unsent(state, id, LostRefund::Certain(lost.difference)),
         Purpose::Sweep(_) | Purpose::Other => return,
     };
     cdrs::charge(state, |_| Cdr { account, source: Source::Rail(rail), ..record });
-}
-
-/// Ends a held void or refund without transmission, because the lost group has made it. `line` is that credit in the
-/// provider's file.
-fn offset_lost_refund(state: &mut State, refund: CallId, line: DifferenceId) {
-    let row = state.difference(line).expect("the release has found it");
-    let sent_at = row.theirs.as_ref().and_then(|line| line.time).unwrap_or(row.day.start());
-    let key = held_refunds::key_of(state.call(refund).expect("the release has found it"));
-    state.restore.held_refunds.remove(&key);
-    // The month of the refund decides which phone bill it belongs to.
-    calls::change_call(state, refund, |_, call| call.first_sent_at = sent_at);
-    // An abandoned call counts as possibly executed, so that a chargeback of the same debit takes it into account.
-    engine::abandon_now(state, refund);
-    let row = state.doubt_of(refund).expect("an abandoned refund has an item").clone();
-    if suspense::offset(state, row.id, line)
-        && let Some(case) = row.case
-    {
-        let reason = PostingReason::Parked(line);
-        payment_calls::journal_with_statement(state, case.call.account, reason, Vec::new(), case.call.amount);
-        refunds::complete_return(state, &case, row.order, line);
-    }
 }

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::balancing::{Difference, DifferenceStatus, Resolution, chargebacks, resolutions};
+use crate::accounting::balancing::{Difference, Resolution, chargebacks, resolutions};
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::{Class, coverage};
@@ -122,25 +122,23 @@ pub(crate) fn is_to_withhold(state: &State, call: &Call) -> bool {
     let is_full_amount =
         |row: &Difference| row.counterparty == Counterparty::of_rail(call.rail) && -row.item == call.amount;
     call.phase == Phase::Ready
+        && state.restore.hold.is_some()
         && state.is_refund_held(call)
         && chargebacks::is_charged_back(state, call)
         && !state.awaits_capture_outcome(call)
         && state.unreconciled_files().is_empty()
-        && !state.lost_credits().any(is_full_amount)
+        && !state.open_differences().any(|row| is_full_amount(row) && is_lost_credit(state, row))
 }
 
 /// Returns the days of a provider's files that cover the lost period.
-fn lost_days_of(state: &State, hold: PayoutHold, party: &Counterparty) -> RangeInclusive<BusinessDay> {
+pub(super) fn lost_days_of(state: &State, hold: PayoutHold, party: &Counterparty) -> RangeInclusive<BusinessDay> {
     let their_day = |at: LogTime| state.terms_on(party, at.business_day()).their_day(at);
     their_day(hold.from)..=their_day(hold.until)
 }
 
 /// Returns the held voids and refunds that the line of `row` may have paid to `msisdn`, or to any subscriber.
 fn refunds_like<'a>(state: &'a State, row: &'a Difference, msisdn: Option<Msisdn>) -> impl Iterator<Item = &'a Call> {
-    // A call that was open at the restore point may be booked days after the line that names it.
-    let named = row.case.as_ref().filter(|_| row.ours.is_none());
-    let is_booked = named.is_some_and(|case| case.call.step.is_credit() && case.call.phase == Phase::Approved);
-    let may_be_refund = !is_booked && (is_refund(row) || row.counterparty == Counterparty::Ocs && is_credit(row));
+    let may_be_refund = may_be_unbooked_refund(row);
     let keys_of = move |number: Option<Msisdn>| {
         let first = (row.counterparty.key(), -row.item, number.unwrap_or(Msisdn::PLACEHOLDER), CallId::from_bits(0));
         state.restore.held_refunds.iter_from(first).map(|(key, ())| *key).take_while(move |key| {
@@ -158,6 +156,13 @@ fn refunds_like<'a>(state: &'a State, row: &'a Difference, msisdn: Option<Msisdn
         |call: &Call| row.case.as_ref().is_none_or(|case| case.subject.payment() == state.purpose_of(call).0.payment());
     let calls = keys_of(msisdn).chain(renumbered).filter_map(|key| state.call(key.3));
     calls.filter(move |call| state.is_refund_held(call) && is_named(call))
+}
+
+fn may_be_unbooked_refund(row: &Difference) -> bool {
+    // A call that was open at the restore point may be booked days after the line that names it.
+    let named = row.case.as_ref().filter(|_| row.ours.is_none());
+    let is_booked = named.is_some_and(|case| case.call.step.is_credit() && case.call.phase == Phase::Approved);
+    !is_booked && (is_refund(row) || row.counterparty == Counterparty::Ocs && is_credit(row))
 }
 
 fn is_refund(row: &Difference) -> bool {
@@ -211,6 +216,19 @@ pub(crate) fn is_credit_of_lost_period(state: &State, row: &Difference) -> bool 
     may_be_lost_credit(state, row) || is_unknown_credit(row) && is_of_released_period(state, row)
 }
 
+/// Returns `true` for an unclaimed line of a released lost period that may be a refund of the lost group.
+pub(super) fn is_refund_of_released_period(state: &State, row: &Difference) -> bool {
+    is_surplus_line(row)
+        && row.fen.is_negative()
+        && row.claim_due.is_none()
+        && may_be_unbooked_refund(row)
+        && is_of_released_period(state, row)
+}
+
+fn is_surplus_line(row: &Difference) -> bool {
+    matches!(row.class, Class::TheirsOnly | Class::RepeatedLine)
+}
+
 fn is_of_released_period(state: &State, row: &Difference) -> bool {
     state.restore.released.iter().any(|hold| listing_days_of(state, *hold, &row.counterparty).contains(&row.day))
 }
@@ -221,13 +239,27 @@ fn listing_days_of(state: &State, hold: PayoutHold, party: &Counterparty) -> Ran
     first..=last.next()
 }
 
-/// Returns `true` for a line that a release has offset against a held refund.
+/// Returns `true` for a line that is offset, in full or in part, against a refund that was not sent.
 pub(crate) fn is_offset_refund(state: &State, row: &Difference) -> bool {
     (state.restore.hold.is_some() || is_of_released_period(state, row))
-        && matches!(row.class, Class::TheirsOnly | Class::RepeatedLine)
-        && (row.status, row.adjustment) == (DifferenceStatus::Decided, None)
+        && is_surplus_line(row)
+        && row.item + row.assigned > row.parked
         && row.msisdn.is_some()
         && is_refund(row)
+}
+
+/// Returns `true` if a provider's files of `days` are matched, and were imported late enough to be complete.
+pub(super) fn are_files_matched(
+    state: &State,
+    hold: PayoutHold,
+    party: &Counterparty,
+    days: RangeInclusive<BusinessDay>,
+) -> bool {
+    (days.start().0..=days.end().0).map(BusinessDay).all(|day| {
+        let file = coverage::run_for(state, party, day).and_then(|run| run.files.last());
+        coverage::is_matched(state, party, day)
+            && file.is_none_or(|(_, at, _)| *at >= hold.until.min(day.next().start()))
+    })
 }
 
 /// Checks that `resolution` does not pay a subscriber whom the lost group may have paid for the same difference.
@@ -254,11 +286,6 @@ pub(crate) fn check_not_paid_by_lost_group(
     }
     let is_reconciled = |hold: PayoutHold| {
         let days = listing_days_of(state, hold, party);
-        let is_matched = |day: BusinessDay| {
-            let file = coverage::run_for(state, party, day).and_then(|run| run.files.last());
-            coverage::is_matched(state, party, day)
-                && file.is_none_or(|(_, at, _)| *at >= hold.until.min(day.next().start()))
-        };
         // A line has no item if its agreement does not park differences.
         let is_payment = |line: &Difference| {
             line.counterparty == *party
@@ -267,7 +294,7 @@ pub(crate) fn check_not_paid_by_lost_group(
                 && line.fen == -row.item
                 && line.claim_due.is_none()
         };
-        (days.start().0..=days.end().0).map(BusinessDay).all(is_matched) && !state.open_differences().any(is_payment)
+        are_files_matched(state, hold, party, days.clone()) && !state.open_differences().any(is_payment)
     };
     if holds.all(is_reconciled) { Ok(()) } else { Err(Refusal::LostPeriodUnreconciled) }
 }

@@ -62,9 +62,14 @@ pub(super) fn retract(state: &mut State, case: &CallCase, order: Option<OrderId>
     });
 }
 
-/// Completes a reversal, refund or correction that reached the subscriber: writes the CDR, queues the SMS, updates the
-/// payment.
-pub(crate) fn complete_return(state: &mut State, case: &CallCase, order: Option<OrderId>, cause: impl IssuedId) {
+/// Completes a reversal, refund or correction that has reached the subscriber.
+pub(super) fn complete_return(state: &mut State, case: &CallCase, order: Option<OrderId>, cause: impl IssuedId) {
+    record_return(state, case, order, cause);
+    end_reversal(state, case);
+}
+
+/// Writes the CDR and queues the SMS for money that has reached the subscriber.
+pub(crate) fn record_return(state: &mut State, case: &CallCase, order: Option<OrderId>, cause: impl IssuedId) {
     let (call, amount) = (&case.call, case.call.amount);
     let cdr = match case.is_correction {
         true => correction(state, CdrKind::CorrectionCredit, case, order, cause).via_external(state, call),
@@ -80,11 +85,10 @@ pub(crate) fn complete_return(state: &mut State, case: &CallCase, order: Option<
         (None, _) => SmsContent::AdjustmentRefunded { amount, kind },
     };
     notify::notify_owner(state, call.account, content);
-    end_reversal(state, case);
 }
 
 /// Marks the payment as reversed if its reversal was waiting for this money.
-pub(super) fn end_reversal(state: &mut State, case: &CallCase) {
+pub(crate) fn end_reversal(state: &mut State, case: &CallCase) {
     if let Subject::Payment(id) = case.subject
         && !case.is_correction
         && let Some(payment) =
