@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use crate::accounting::balancing::queries::{charged_back_top_ups, failed_capture};
 use crate::accounting::balancing::{chargebacks, refunds};
 use crate::accounting::events as accounting;
-use crate::base::ids::{CallId, RailName};
+use crate::base::ids::{CallId, DifferenceId, RailName};
 use crate::base::refusal::Refusal;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
@@ -26,7 +26,7 @@ use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject}
 use crate::rails::subjects::{self, CallOutcome};
 use crate::rails::{self, QueryMode, abandon, ocs};
 use crate::restore::credits;
-use crate::restore::held_refunds::{self, LostRefundLines};
+use crate::restore::lost_refunds::{self, LostRefund, LostRefundLines};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -44,7 +44,7 @@ pub struct BeginCalls {
 /// Applies [`crate::Command::BeginCalls`]: marks due calls as sent or queried before transmission. A due call that is
 /// already in flight is treated as timed out. Calls that are not due are skipped.
 pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCalls) -> Outcome {
-    let lost_refunds = LostRefundLines::default();
+    let lost_lines = LostRefundLines::default();
     for &id in ids {
         if !state.entry.has_capacity() {
             break;
@@ -61,9 +61,12 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             Phase::Ready if may_have_been_sent_by_lost_group(state, call) => assume_sent(state, id),
             Phase::Ready if state.awaits_capture_outcome(call) => postpone(state, id),
             Phase::Ready if state.is_refund_held(call) && !credits::is_to_withhold(state, call) => postpone(state, id),
-            Phase::Ready if let Some(evidence) = lost_refunds.evidence_of(state, call) => {
-                held_refunds::end_unsent(state, id, evidence);
-            }
+            Phase::Ready if let Some(evidence) = lost_lines.evidence_of(state, call) => match evidence {
+                LostRefund::Certain(lines) => offset_lost_refunds(state, id, &lines),
+                // Staff could not pay the part that a chargeback leaves, so the call waits until they resolve the line.
+                LostRefund::Possible if chargebacks::is_charged_back(state, call) => postpone(state, id),
+                LostRefund::Possible => abandon_now(state, id),
+            },
             Phase::Ready if chargebacks::is_charged_back(state, call) => withhold(state, id),
             Phase::Ready if admission::is_too_late(state, call) => fail_unsent(state, id),
             Phase::Ready => send_first(state, id),
@@ -131,6 +134,14 @@ fn withhold(state: &mut State, id: CallId) {
         chargebacks::link(state, item);
         chargebacks::offset(state, item);
     }
+}
+
+/// Ends a void or refund without transmission, because the lost group has made the refunds of `lines`, which is not empty.
+pub(crate) fn offset_lost_refunds(state: &mut State, id: CallId, lines: &[DifferenceId]) {
+    lost_refunds::adopt_line(state, id, lines[0]);
+    // An abandoned call counts as possibly executed, so that a chargeback of the same debit takes it into account.
+    abandon_now(state, id);
+    lost_refunds::offset(state, id, lines);
 }
 
 /// Marks a call as sent for the first time, or declines it without transmission.

@@ -8,8 +8,8 @@ use crate::base::money::Money;
 use crate::controls::Permit;
 use crate::fulfilment::lottery::awards::credit;
 use crate::ledger::LedgerAccount;
+use crate::rails::engine;
 use crate::restore::credits::{LostCredit, Purpose, credited_by, difference_of};
-use crate::restore::held_refunds::{self, LostRefund};
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
@@ -42,7 +42,7 @@ pub(super) fn book(state: &mut State, lost: &LostCredit, purpose: Purpose) {
             movement::sweep(state, Permit::CORRECTION, wallet, reason, LedgerAccount::Suspense, -amount);
             cdrs::plain(state, CdrKind::SweptToUpp, lost.msisdn, amount).about(lost.difference)
         }
-        Purpose::Refund(id) => return held_refunds::end_unsent(state, id, LostRefund::Certain(lost.difference)),
+        Purpose::Refund(id) => return engine::offset_lost_refunds(state, id, &[lost.difference]),
         Purpose::Sweep(_) | Purpose::Other => return,
     };
     cdrs::charge(state, |_| Cdr { account, source: Source::Rail(rail), ..record });

@@ -3,7 +3,6 @@
 //! has booked the lost credits.
 
 use std::collections::BTreeSet;
-use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 
@@ -16,10 +15,11 @@ use crate::accounts::{AccountKind, AccountSelector};
 use crate::base::ids::{AccountId, AnyId, AwardId, CallId, DifferenceId, IssuedId, Msisdn, RailName};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
-use crate::base::time::{BusinessDay, LogTime};
+use crate::base::time::BusinessDay;
 use crate::fulfilment::lottery::awards::Prize;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::restore::PayoutHold;
+use crate::restore::files::{are_files_matched, listing_days_of, lost_days_of};
 use crate::restore::hold::matched_run;
 use crate::state::State;
 use crate::state::effect::Effect;
@@ -130,19 +130,13 @@ pub(crate) fn is_to_withhold(state: &State, call: &Call) -> bool {
         && !state.open_differences().any(|row| is_full_amount(row) && is_lost_credit(state, row))
 }
 
-/// Returns the days of a provider's files that cover the lost period.
-pub(super) fn lost_days_of(state: &State, hold: PayoutHold, party: &Counterparty) -> RangeInclusive<BusinessDay> {
-    let their_day = |at: LogTime| state.terms_on(party, at.business_day()).their_day(at);
-    their_day(hold.from)..=their_day(hold.until)
-}
-
 /// Returns the held voids and refunds that the line of `row` may have paid to `msisdn`, or to any subscriber.
 fn refunds_like<'a>(state: &'a State, row: &'a Difference, msisdn: Option<Msisdn>) -> impl Iterator<Item = &'a Call> {
-    let may_be_refund = may_be_unbooked_refund(row);
+    let is_candidate = may_be_unbooked_refund(row);
     let keys_of = move |number: Option<Msisdn>| {
         let first = (row.counterparty.key(), -row.item, number.unwrap_or(Msisdn::PLACEHOLDER), CallId::from_bits(0));
         state.restore.held_refunds.iter_from(first).map(|(key, ())| *key).take_while(move |key| {
-            may_be_refund && (key.0, key.1) == (first.0, first.1) && number.is_none_or(|number| key.2 == number)
+            is_candidate && (key.0, key.1) == (first.0, first.1) && number.is_none_or(|number| key.2 == number)
         })
     };
     // A held call has the number of its purchase, but the provider has credited the subscriber's new number.
@@ -162,7 +156,11 @@ fn may_be_unbooked_refund(row: &Difference) -> bool {
     // A call that was open at the restore point may be booked days after the line that names it.
     let named = row.case.as_ref().filter(|_| row.ours.is_none());
     let is_booked = named.is_some_and(|case| case.call.step.is_credit() && case.call.phase == Phase::Approved);
-    !is_booked && (is_refund(row) || row.counterparty == Counterparty::Ocs && is_credit(row))
+    !is_booked && may_be_refund(row)
+}
+
+fn may_be_refund(row: &Difference) -> bool {
+    is_refund(row) || row.counterparty == Counterparty::Ocs && is_credit(row)
 }
 
 fn is_refund(row: &Difference) -> bool {
@@ -216,13 +214,9 @@ pub(crate) fn is_credit_of_lost_period(state: &State, row: &Difference) -> bool 
     may_be_lost_credit(state, row) || is_unknown_credit(row) && is_of_released_period(state, row)
 }
 
-/// Returns `true` for an unclaimed line of a released lost period that may be a refund of the lost group.
-pub(super) fn is_refund_of_released_period(state: &State, row: &Difference) -> bool {
-    is_surplus_line(row)
-        && row.fen.is_negative()
-        && row.claim_due.is_none()
-        && may_be_unbooked_refund(row)
-        && is_of_released_period(state, row)
+/// Returns `true` for a line of a released lost period that may be a refund of the lost group.
+pub(crate) fn is_lost_refund(state: &State, row: &Difference) -> bool {
+    is_surplus_line(row) && row.fen.is_negative() && may_be_unbooked_refund(row) && is_of_released_period(state, row)
 }
 
 fn is_surplus_line(row: &Difference) -> bool {
@@ -233,33 +227,13 @@ fn is_of_released_period(state: &State, row: &Difference) -> bool {
     state.restore.released.iter().any(|hold| listing_days_of(state, *hold, &row.counterparty).contains(&row.day))
 }
 
-/// Like [`lost_days_of`], with one more day, because a provider may list a credit late.
-fn listing_days_of(state: &State, hold: PayoutHold, party: &Counterparty) -> RangeInclusive<BusinessDay> {
-    let (first, last) = lost_days_of(state, hold, party).into_inner();
-    first..=last.next()
-}
-
 /// Returns `true` for a line that is offset, in full or in part, against a refund that was not sent.
 pub(crate) fn is_offset_refund(state: &State, row: &Difference) -> bool {
     (state.restore.hold.is_some() || is_of_released_period(state, row))
         && is_surplus_line(row)
         && row.item + row.assigned > row.parked
         && row.msisdn.is_some()
-        && is_refund(row)
-}
-
-/// Returns `true` if a provider's files of `days` are matched, and were imported late enough to be complete.
-pub(super) fn are_files_matched(
-    state: &State,
-    hold: PayoutHold,
-    party: &Counterparty,
-    days: RangeInclusive<BusinessDay>,
-) -> bool {
-    (days.start().0..=days.end().0).map(BusinessDay).all(|day| {
-        let file = coverage::run_for(state, party, day).and_then(|run| run.files.last());
-        coverage::is_matched(state, party, day)
-            && file.is_none_or(|(_, at, _)| *at >= hold.until.min(day.next().start()))
-    })
+        && may_be_refund(row)
 }
 
 /// Checks that `resolution` does not pay a subscriber whom the lost group may have paid for the same difference.

@@ -67,8 +67,15 @@ pub(crate) fn import_file(
     if file.is_dispute_file() && !counterparty.has_chargebacks() {
         return Err(Refusal::FileMismatch);
     }
+    // After a restore, only a new import shows that a file from before the end of its day is complete.
+    let confirms_early_file = |run: &Run, version: u32| {
+        !file.is_dispute_file()
+            && version as usize == run.files.len()
+            && run.files.last().is_some_and(|(_, at, _)| *at < day.next().start() && state.precedes_restore(*at))
+    };
     if let Some(run) = state.run_of(counterparty, *day)
         && let Some(version) = run.repeated_version(file)
+        && !confirms_early_file(run, version)
     {
         return Ok(Outcome::FileImported { run: run.id, version, repeated: true });
     }

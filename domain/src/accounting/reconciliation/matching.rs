@@ -208,15 +208,15 @@ impl<'a> Matcher<'a> {
         if is_ocs && line.unreadable.is_none() && line.status != "open" && line.amount_fen == 0 && line.fee_fen == 0 {
             return self.findings.count(Class::Matched, Money::ZERO);
         }
-        let Some(kind) = line.readable_kind() else {
+        let Some(written_kind) = line.readable_kind() else {
             let side = line.side();
             if !self.reserve(Moneyless::Unreadable) {
                 return self.findings.count(Class::Unreadable, side.amount);
             }
             return self.store(Key::Unreadable(side.kind.clone(), side.our_id.clone(), side.their_id.clone()), side);
         };
-        let synonym = unmatched::synonym_of(&self.run.counterparty, kind);
-        let kind = synonym.filter(|other| self.ours.find(*other, line).is_some()).unwrap_or(kind);
+        let synonym = unmatched::synonym_of(&self.run.counterparty, written_kind);
+        let kind = synonym.filter(|other| self.ours.find(*other, line).is_some()).unwrap_or(written_kind);
         // The casts are safe: a readable line's amount and fee are at most `LINE_FEN_MAX`.
         let amount = Money::fen(line.amount_fen as i64);
         let unlisted = self.terms.channel_fees.as_ref().filter(|plan| !plan.itemized && line.fee_fen == 0);
@@ -238,7 +238,7 @@ impl<'a> Matcher<'a> {
         if let Some(repeated) = unread.and_then(Vec::pop) {
             let is_ours = |number: &u64| self.ours.entries.binary_search_by_key(number, |ours| ours.number).is_ok();
             let side = line.side();
-            let key = repeated.filter(is_ours).map_or_else(|| Key::unmatched(kind, &side), Key::Entry);
+            let key = repeated.filter(is_ours).map_or_else(|| Key::unmatched(written_kind, &side), Key::Entry);
             return self.store(key, side);
         }
         let index = self.ours.find(kind, line);
@@ -276,7 +276,9 @@ impl<'a> Matcher<'a> {
 
     /// Returns the entry of [`Self::offset_refunds`] for a line.
     fn offset_refund(&mut self, kind: ClearingKind, ids: [&str; 2], amount: Money) -> Option<&mut Vec<Option<u64>>> {
-        if self.offset_refunds.is_empty() || !matches!(kind, ClearingKind::Void | ClearingKind::Refund) {
+        let may_be_refund = matches!(kind, ClearingKind::Void | ClearingKind::Refund)
+            || unmatched::synonym_of(&self.run.counterparty, kind) == Some(ClearingKind::Refund);
+        if self.offset_refunds.is_empty() || !may_be_refund {
             return None;
         }
         self.offset_refunds.get_mut(&(ids[0].to_owned(), ids[1].to_owned(), amount))

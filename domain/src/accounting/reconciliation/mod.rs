@@ -22,7 +22,7 @@ mod our_entries;
 pub mod queries;
 pub mod record;
 pub mod their_line;
-mod unmatched;
+pub(crate) mod unmatched;
 
 use serde::{Deserialize, Serialize};
 

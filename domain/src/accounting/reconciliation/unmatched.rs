@@ -15,6 +15,7 @@ use crate::base::time::BusinessDay;
 use crate::orders::{OrderEvent, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase};
 use crate::rails::ocs;
+use crate::restore::{credits, held_refunds};
 use crate::state::State;
 
 /// The classification of a file line that has no clearing entry.
@@ -46,11 +47,16 @@ pub(super) const fn synonym_of(party: &Counterparty, kind: ClearingKind) -> Opti
     }
 }
 
+/// Returns the call that a line refers to by its id or its serial. It may be another provider's.
+pub(crate) fn call_named_by<'a>(state: &'a State, run: &Run, kind: ClearingKind, theirs: &Side) -> Option<&'a Call> {
+    let (id, serial, _) = referenced_by(run, kind, theirs);
+    id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)).or_else(|| state.call_with_serial(serial?))
+}
+
 /// Classifies a line by its id.
 pub(super) fn classify_line<'a>(state: &'a State, run: &Run, kind: ClearingKind, theirs: &Side) -> UnmatchedLine<'a> {
     let (id, serial, by_field_37) = referenced_by(run, kind, theirs);
-    let call =
-        id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)).or_else(|| state.call_with_serial(serial?));
+    let call = call_named_by(state, run, kind, theirs);
     let class = match (call, id) {
         (Some(call), _) if Counterparty::of_rail(call.rail) != run.counterparty => {
             return UnmatchedLine::Plain(if by_field_37 { Class::TheirsOnly } else { Class::UnknownOrder }, None);
@@ -123,11 +129,13 @@ fn classify_call<'a>(state: &'a State, run: &Run, kind: ClearingKind, named: &'a
     let follows = |call: &&Call| {
         call.original.as_ref().is_some_and(|original| original.call == named.id)
             && (call.phase != Phase::Approved || call.rail == RailName::Ocs)
-            && !state.is_refund_held(call)
+            && !held_refunds::is_to_compare(state, call)
     };
-    let mut calls = [named].into_iter().chain(state.calls_about(named.subject).filter(follows));
+    let calls = [named].into_iter().chain(state.calls_about(named.subject).filter(follows));
     let kinds = [Some(kind), synonym_of(&run.counterparty, kind)];
-    let Some(call) = calls.find(|call| kind_of(call.step).is_some_and(|kind| kinds.contains(&Some(kind)))) else {
+    let calls = calls.filter(|call| kind_of(call.step).is_some_and(|kind| kinds.contains(&Some(kind))));
+    // A refund that ended unsent after a restore must not take the line of a later one.
+    let Some(call) = calls.min_by_key(|call| call.phase == Phase::Abandoned && call.sent == 0) else {
         return UnmatchedLine::Plain(Class::TheirsOnly, Some(AnyId::of(named.id)));
     };
     let own_run = coverage::run_for(state, &run.counterparty, call.keys.at.business_day());
@@ -191,14 +199,19 @@ struct UnclearLines {
 impl UnclearLines {
     fn of(state: &State, run: &Run, findings: &Findings) -> Self {
         let mut lines = Self::default();
-        let of_other_runs = |row: &&Difference| row.counterparty == run.counterparty && row.run != Some(run.id);
+        // With a claim, staff have decided that a lost refund is not that of a call in doubt.
+        let is_clear = |row: &Difference| {
+            row.status == DifferenceStatus::Decided || row.claim_due.is_some() && credits::is_lost_refund(state, row)
+        };
+        let of_other_runs =
+            |row: &&Difference| row.counterparty == run.counterparty && row.run != Some(run.id) && !is_clear(row);
         for row in state.open_differences().filter(of_other_runs) {
             lines.add(row.day, row.class, row.theirs.as_deref(), row.case.as_ref().map(|case| case.call.id));
         }
         for finding in &findings.all {
             let Finding::Differs(found) = finding else { continue };
             let stored = state.accounting.balancing.by_run.get(&(run.id, found.key));
-            if stored.and_then(|id| state.difference(*id)).is_none_or(|row| row.status != DifferenceStatus::Decided) {
+            if stored.and_then(|id| state.difference(*id)).is_none_or(|row| !is_clear(row)) {
                 lines.add(run.day, found.class, found.theirs.as_ref(), found.about.and_then(AnyId::as_id));
             }
         }
