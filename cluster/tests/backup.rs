@@ -303,6 +303,24 @@ async fn any_damage_to_any_backup_file_is_rejected() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn backup_of_a_later_release_is_refused_with_any_tolerance() {
+    let (group, backup) = backed_up_group(1).await;
+    let group = crash_all(group);
+    for name in ["backup", "manifest", "blob-list"] {
+        let copy = backup.copy();
+        copy.edit("", name, |bytes| {
+            // The version follows the checksum and the length.
+            bytes[8] = 9;
+            let checksum = crc32c::crc32c(&bytes[4..]);
+            bytes[..4].copy_from_slice(&checksum.to_le_bytes());
+        });
+        let error =
+            restore_into(&group, &copy, Point::Newest, Tolerance::Loss, &Device::default()).await.expect_err(name);
+        assert_matches!(error, BackupError::Io { source, .. } if source.to_string().contains("version 9"), "{name}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn damaged_backup_is_restored_only_with_enough_tolerance() {
     let (group, backup) = backed_up_group(1).await;
     let (backup, group) = (backup.copy(), crash_all(group));
