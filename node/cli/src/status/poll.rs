@@ -260,28 +260,72 @@ fn read_cluster(body: &mpss_client::ClusterResponse) -> NodeStatus {
 /// Returns the status of replica `number` of a healthy group.
 #[cfg(test)]
 pub(super) fn healthy_node(number: u64) -> NodeStatus {
-    let body = serde_json::json!({
+    read_cluster(&serde_json::from_value(healthy_view(number, &[number])).expect("a description of a group"))
+}
+
+/// Returns the body with which replica `number` describes a healthy group of `members`.
+#[cfg(test)]
+fn healthy_view(number: u64, members: &[u64]) -> serde_json::Value {
+    let replicas = Vec::from_iter(members.iter().map(|node| {
+        serde_json::json!({
+            "node": node, "role": "follower", "votes": true, "raft_address": "", "http_url": "",
+            "health": "up_to_date", "oldest_state_version": 1, "newest_state_version": 2,
+        })
+    }));
+    serde_json::json!({
         "province": "44", "name": "Guangdong", "name_zh": "广东", "reported_by": number, "unused_number": 4,
         "leader": 1, "term": 3, "state_version": 1, "provinces": [], "requests_in_flight": 0, "secrets": {},
         "closed": false, "payouts_held": false, "sps_with_failing_webhooks": 0,
-        "replicas": [{
-            "node": number, "role": "follower", "votes": true, "raft_address": "", "http_url": "",
-            "health": "up_to_date", "oldest_state_version": 1, "newest_state_version": 2,
-        }],
+        "replicas": replicas,
         "log": { "first": 1, "last": 120, "committed": 120, "applied": 119, "snapshot": 0 },
         "checks": { "balanced": true, "log_index": 119, "digest": "ab" },
-    });
-    read_cluster(&serde_json::from_value(body).expect("a description of a group"))
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use clap::Parser;
     use mpss_config::Settings;
+    use mpss_routing::http::{NoReply, NodeLink};
+    use mpss_routing::{PeerCall, PeerReply};
+    use mpss_runtime::BoxFuture;
     use mpss_runtime::testing::ReservedPort;
 
     use super::*;
     use crate::{Arguments, Subcommand, client_runtime};
+
+    /// Node 1, which is alone when the command asks for the members, and has these when it asks for their health.
+    struct LaterMembers(&'static [u64]);
+
+    impl NodeLink for LaterMembers {
+        fn send<'a>(
+            &'a self,
+            _: &'a str,
+            call: &'a PeerCall,
+            _: Duration,
+        ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+            let members = if call.path.contains("node=") { self.0 } else { &[1] };
+            let body = healthy_view(1, members).to_string().into();
+            Box::pin(async { Ok(PeerReply { status: 200, headers: Vec::new(), body }) })
+        }
+    }
+
+    #[test]
+    fn group_that_gains_a_node_during_the_poll_is_not_healthy() {
+        let url = "http://node-1";
+        let parsed = Arguments::try_parse_from(["mpss", "status", "--url", url]).expect("valid");
+        let Subcommand::Status(arguments) = parsed.subcommand else { unreachable!("status") };
+        let errors = |members| {
+            let client = Client::new("test", Arc::new(LaterMembers(members)));
+            let runtime = client_runtime().expect("a runtime");
+            let target = Target { url: url.to_owned(), client, settings: None, runtime };
+            target.runtime.block_on(Box::pin(poll(&arguments, &target))).errors
+        };
+        assert_eq!(errors(&[1]), [""; 0]);
+        assert_eq!(errors(&[1, 2, 3]), ["province 44 has gained a node meanwhile; repeat the command"]);
+    }
 
     #[test]
     fn own_node_that_cannot_be_reached_is_reported_with_a_remedy() {
