@@ -167,8 +167,11 @@ fn purchases_behind_500_000_queued_sms_get_one_summary() {
         });
         rows.collect()
     };
-    for _ in 0..(500_000 - queued(&world).len()) / to.len() {
-        world.submit(Command::SendSms(Box::new(SendSms { sp, to: to.clone(), content: "news".into() })));
+    // One SP may send 20 000 SMS a day.
+    let senders: Vec<_> = (0..25).map(|_| world.admit()).collect();
+    for &sp in senders.iter().cycle().take((500_000 - queued(&world).len()) / to.len()) {
+        let news = SendSms { sp, to: to.clone(), content: "news".into() };
+        assert_matches!(world.submit(Command::SendSms(Box::new(news))), Outcome::SmsAccepted(_));
     }
     for _ in 0..3 {
         assert_eq!(code_of(&world.submit(buying(to[0], province(44), province(44), product, 1))), "ok");
