@@ -53,5 +53,5 @@ pub(crate) fn on_call_added(state: &mut State, call: &Call) {
 /// evidence of that, and not the result of this call.
 pub(crate) fn is_to_compare(state: &State, call: &Call) -> bool {
     matches!(call.phase, Phase::Queued | Phase::Ready)
-        && (state.is_refund_held(call) || released_holds_of(state, call).next().is_some())
+        && (released_holds_of(state, call).next().is_some() || state.is_refund_held(call))
 }

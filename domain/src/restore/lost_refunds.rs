@@ -37,12 +37,14 @@ impl LostRefundLines {
                 state.open_differences().filter(|row| row.claim_due.is_none() && credits::is_lost_refund(state, row));
             open.map(|row| (row.id, subject_of(state, row))).collect()
         });
-        let (party, payment) = (Counterparty::of_rail(call.rail), state.purpose_of(call).0.payment());
+        let party = Counterparty::of_rail(call.rail);
+        let payment = state.purpose_of(call).0.payment();
         let is_owner =
             |msisdn| msisdn == call.msisdn || state.account(call.account).is_some_and(|row| row.msisdn == msisdn);
         // A line has no item if its agreement does not park differences.
         let has_amount = |row: &Difference| call.amount == -if row.item.is_negative() { row.item } else { row.fen };
-        let (mut certain, mut is_possible) = (Vec::new(), false);
+        let mut certain = Vec::new();
+        let mut is_possible = false;
         for &(id, subject) in lines {
             let Some(row) = state.difference(id).filter(|row| row.counterparty == party && !row.status.is_final())
             else {
@@ -76,7 +78,8 @@ fn subject_of(state: &State, row: &Difference) -> Option<Subject> {
     if let Some(case) = &row.case {
         return Some(case.subject);
     }
-    let call = unmatched::call_named_by(state, state.run(row.run?)?, ClearingKind::Refund, row.theirs.as_ref()?)?;
+    let (id, serial, _) = unmatched::referenced_by(state.run(row.run?)?, ClearingKind::Refund, row.theirs.as_ref()?);
+    let call = unmatched::call_named_by(state, id, serial)?;
     (Counterparty::of_rail(call.rail) == row.counterparty).then(|| state.purpose_of(call).0)
 }
 

@@ -109,7 +109,7 @@ pub struct Matcher<'a> {
     dispute_lines: BTreeMap<Key, u64>,
     /// All entries, for a custody statement.
     entries: Vec<(ClearingKind, Side)>,
-    /// The lost refunds that a release has offset and that are still to be read, by our id, their id and amount. Each has
+    /// The lost refunds that are offset and still to be read, by our id, their id and amount. Each has
     /// the number of the entry that it seemed to repeat, if any, because that is the key of its difference.
     /// Such a line may name its debit, and must not be taken for a later refund of that debit.
     offset_refunds: BTreeMap<(String, String, Money), Vec<Option<u64>>>,

@@ -31,7 +31,7 @@ pub(super) enum UnmatchedLine<'a> {
 }
 
 /// Returns our id and the call serial that a line refers to, and whether the serial came from their id field.
-pub(super) fn referenced_by(run: &Run, kind: ClearingKind, theirs: &Side) -> (Option<AnyId>, Option<u64>, bool) {
+pub(crate) fn referenced_by(run: &Run, kind: ClearingKind, theirs: &Side) -> (Option<AnyId>, Option<u64>, bool) {
     // Field 37 identifies a call for both the bank and us, but a pushed top-up has the bank's own number.
     let by_field_37 = theirs.our_id.is_empty() && run.counterparty.is_bank() && kind != ClearingKind::Push;
     let serial = if by_field_37 { &theirs.their_id } else { &theirs.our_id }.parse().ok();
@@ -48,15 +48,14 @@ pub(super) const fn synonym_of(party: &Counterparty, kind: ClearingKind) -> Opti
 }
 
 /// Returns the call that a line refers to by its id or its serial. It may be another provider's.
-pub(crate) fn call_named_by<'a>(state: &'a State, run: &Run, kind: ClearingKind, theirs: &Side) -> Option<&'a Call> {
-    let (id, serial, _) = referenced_by(run, kind, theirs);
+pub(crate) fn call_named_by(state: &State, id: Option<AnyId>, serial: Option<u64>) -> Option<&Call> {
     id.and_then(AnyId::as_id::<CallId>).and_then(|id| state.call(id)).or_else(|| state.call_with_serial(serial?))
 }
 
 /// Classifies a line by its id.
 pub(super) fn classify_line<'a>(state: &'a State, run: &Run, kind: ClearingKind, theirs: &Side) -> UnmatchedLine<'a> {
     let (id, serial, by_field_37) = referenced_by(run, kind, theirs);
-    let call = call_named_by(state, run, kind, theirs);
+    let call = call_named_by(state, id, serial);
     let class = match (call, id) {
         (Some(call), _) if Counterparty::of_rail(call.rail) != run.counterparty => {
             return UnmatchedLine::Plain(if by_field_37 { Class::TheirsOnly } else { Class::UnknownOrder }, None);
