@@ -114,13 +114,8 @@ impl Outcome {
             }
             // The kill may come before or after the request is applied. Any of these results is valid if the external
             // system has debited exactly the cost.
-            // After a slow election, a call that could not finish before the payment timeout is not sent.
-            Self::KilledAtOnce => ends(match (flow, external) {
-                (Flow::Local | Flow::Upp, false) => &["delivered", "reversed"],
-                (Flow::Local | Flow::Upp, true) => &["delivered", "reversed", "declined: rail_unavailable"],
-                (_, false) => &["delivered", "reversed", "declined: already_reversed"],
-                (_, true) => &["delivered", "reversed", "declined: already_reversed", "declined: rail_unavailable"],
-            }),
+            Self::KilledAtOnce if matches!(flow, Flow::Local | Flow::Upp) => ends(&["delivered", "reversed"]),
+            Self::KilledAtOnce => ends(&["delivered", "reversed", "declined: already_reversed"]),
             Self::KilledDuringCall if is_bank => from_purchase(next(&["response_lost"]), abandoned),
             Self::KilledDuringCall if external => from_purchase(next(&["response_lost"]), &["delivered"]),
             Self::KilledWhileDelivering => ends(&["delivered"]),
