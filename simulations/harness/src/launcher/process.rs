@@ -3,6 +3,7 @@
 use std::fs::{File, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -25,6 +26,7 @@ pub struct Process {
     binary: Mutex<PathBuf>,
     arguments: Vec<String>,
     environment: Vec<(String, String)>,
+    clock_offset_ms: AtomicI64,
     log: PathBuf,
     child: Mutex<Option<Child>>,
 }
@@ -38,6 +40,7 @@ impl Process {
             binary: Mutex::new(binary.into()),
             arguments: arguments.iter().map(|argument| (*argument).to_owned()).collect(),
             environment: vec![("RUST_BACKTRACE".into(), "1".into())],
+            clock_offset_ms: AtomicI64::new(0),
             log: log.into(),
             child: Mutex::new(None),
         }
@@ -46,9 +49,14 @@ impl Process {
     /// Sets the offset of its business time from the system time, in ms. Builds without the `mutants` feature ignore
     /// it.
     #[must_use]
-    pub fn with_clock_offset(mut self, offset_ms: i64) -> Self {
-        self.environment.extend((offset_ms != 0).then(|| (CLOCK_OFFSET_VARIABLE.into(), offset_ms.to_string())));
+    pub fn with_clock_offset(self, offset_ms: i64) -> Self {
+        self.set_clock_offset(offset_ms);
         self
+    }
+
+    /// Like [`Self::with_clock_offset`], for the next start.
+    pub fn set_clock_offset(&self, offset_ms: i64) {
+        self.clock_offset_ms.store(offset_ms, Ordering::Relaxed);
     }
 
     /// Makes the development binary plant the mutant with this name.
@@ -84,12 +92,14 @@ impl Process {
         let log = self.open_log();
         let binary = &self.binary.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let mut words = wrapper.iter().map(Path::new).chain([binary.as_path()]);
+        let offset_ms = self.clock_offset_ms.load(Ordering::Relaxed);
         let started = Command::new(words.next().unwrap_or(binary))
             .args(words)
             .args(&self.arguments)
             // As in the systemd unit and the image.
             .env("MIMALLOC_PURGE_DELAY", std::env::var_os("MIMALLOC_PURGE_DELAY").unwrap_or_else(|| "60000".into()))
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
+            .envs((offset_ms != 0).then(|| (CLOCK_OFFSET_VARIABLE, offset_ms.to_string())))
             .stdin(Stdio::null())
             .stdout(log.try_clone().expect("a second handle of the log"))
             .stderr(log)
