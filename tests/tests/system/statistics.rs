@@ -14,6 +14,8 @@ use mpss_tests::{binary, number_table};
 
 use crate::init::printed;
 
+/// 2026-11-23T12:00:00+08:00. Every group must form on this day, however long that takes, or it has no day to check.
+const NOON: LogTime = LogTime(1_795_406_400_000);
 /// 2026-11-23T23:59:50+08:00. The test holds wherever midnight falls among its steps.
 const BEFORE_MIDNIGHT: LogTime = LogTime(1_795_449_590_000);
 const PRICE: i64 = 3;
@@ -46,9 +48,23 @@ fn rebuild(harness: Harness<'_>, node: &Node) -> String {
     text.lines().find_map(|line| line.strip_prefix("all figures: ")).expect("a digest").to_owned()
 }
 
+/// Restarts all nodes with their clocks advanced to `at`.
+async fn restart_at(harness: Harness<'_>, at: LogTime) {
+    let nodes = harness.cluster.nodes();
+    nodes.iter().for_each(|node| node.kill());
+    let clocks = &harness.cluster.clocks;
+    clocks.advance(None, at).expect("the clocks are saved");
+    for node in nodes {
+        node.process.set_clock_offset(clocks.of(node.province_id()).ahead_ms());
+        node.process.start();
+    }
+    harness.cluster.all_ready().await;
+}
+
 fn statistics_survive_leader_kills(purchases: u64) {
     let plan = plan(&["44", "51"], 1).replicas("44", 3).set(UNLIMITED_SUBSCRIBERS);
-    with_cluster(Plan { starts_at: Some(BEFORE_MIDNIGHT), ..plan }, async |harness| {
+    with_cluster(Plan { starts_at: Some(NOON), ..plan }, async |harness| {
+        restart_at(harness, BEFORE_MIDNIGHT).await;
         let buyers = number_table::subscribers_of("44", 8, &mut SeededRng::new(1));
         for buyer in &buyers {
             harness.open_with("44", buyer, 100_000).await;
