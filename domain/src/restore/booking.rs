@@ -9,7 +9,8 @@ use crate::controls::Permit;
 use crate::fulfilment::lottery::awards::credit;
 use crate::ledger::LedgerAccount;
 use crate::rails::engine;
-use crate::restore::credits::{LostCredit, Purpose, credited_by, difference_of};
+use crate::restore::credits::{LostCredit, Purpose, difference_of};
+use crate::restore::lines::credited_by;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 

@@ -7,12 +7,11 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::balancing::{Difference, Resolution, chargebacks, resolutions};
-use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::reconciliation::{Class, coverage};
+use crate::accounting::reconciliation::coverage;
 use crate::accounting::terms::Agreement;
 use crate::accounts::{AccountKind, AccountSelector};
-use crate::base::ids::{AccountId, AnyId, AwardId, CallId, DifferenceId, IssuedId, Msisdn, RailName};
+use crate::base::ids::{AccountId, AnyId, AwardId, CallId, DifferenceId, IssuedId, Msisdn};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
@@ -21,6 +20,7 @@ use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::restore::PayoutHold;
 use crate::restore::files::{are_files_matched, listing_days_of, lost_days_of};
 use crate::restore::hold::matched_run;
+use crate::restore::lines::{credited_by, is_credit, is_of_released_period, is_refund, may_be_unbooked_refund};
 use crate::state::State;
 use crate::state::effect::Effect;
 
@@ -152,47 +152,10 @@ fn refunds_like<'a>(state: &'a State, row: &'a Difference, msisdn: Option<Msisdn
     calls.filter(move |call| state.is_refund_held(call) && is_named(call))
 }
 
-fn may_be_unbooked_refund(row: &Difference) -> bool {
-    // A call that was open at the restore point may be booked days after the line that names it.
-    let named = row.case.as_ref().filter(|_| row.ours.is_none());
-    let is_booked = named.is_some_and(|case| case.call.step.is_credit() && case.call.phase == Phase::Approved);
-    !is_booked && may_be_refund(row)
-}
-
-fn may_be_refund(row: &Difference) -> bool {
-    is_refund(row) || row.counterparty == Counterparty::Ocs && is_credit(row)
-}
-
-fn is_refund(row: &Difference) -> bool {
-    is_of_kind(row, ClearingKind::Void) || is_of_kind(row, ClearingKind::Refund)
-}
-
-fn is_of_kind(row: &Difference, kind: ClearingKind) -> bool {
-    row.theirs.as_ref().is_some_and(|line| line.kind == kind.name())
-}
-
-/// Returns `true` if a line may be a prize or a sweep. The OCS gets one request for refunds and credits alike.
-fn is_credit(row: &Difference) -> bool {
-    is_of_kind(row, ClearingKind::Credit)
-        || is_of_kind(row, ClearingKind::Refund) && row.counterparty == Counterparty::Ocs
-}
-
 /// Returns the waiting prizes that are held.
 pub(super) fn held_prizes(state: &State) -> impl Iterator<Item = &Prize> {
     let waiting = state.lottery.awards.waiting.iter().filter_map(|((_, id), ())| state.prize(*id));
     waiting.filter(|prize| state.is_prize_held(prize))
-}
-
-/// Returns the rail and the kind of account that a provider credits, or `None` for any other counterparty.
-pub(super) const fn credited_by(party: &Counterparty) -> Option<(RailName, AccountKind)> {
-    match party {
-        Counterparty::Bank => Some((RailName::BankRealTime, AccountKind::Bank)),
-        Counterparty::NamedBank(bank) => Some((RailName::NamedBankRealTime(*bank), AccountKind::Bank)),
-        Counterparty::Ismp => Some((RailName::Communication, AccountKind::Communication)),
-        Counterparty::Ocs => Some((RailName::Ocs, AccountKind::Communication)),
-        Counterparty::UppAccounts => Some((RailName::Upp, AccountKind::StoredValue)),
-        _ => None,
-    }
 }
 
 /// Returns `true` for a payment to a subscriber that only a provider's file of the lost period knows. It becomes one of
@@ -212,28 +175,6 @@ fn is_unknown_credit(row: &Difference) -> bool {
 /// Returns `true` for a payment to a subscriber that only a provider's file of a current or released lost period knows.
 pub(crate) fn is_credit_of_lost_period(state: &State, row: &Difference) -> bool {
     may_be_lost_credit(state, row) || is_unknown_credit(row) && is_of_released_period(state, row)
-}
-
-/// Returns `true` for a line of a released lost period that may be a refund of the lost group.
-pub(crate) fn is_lost_refund(state: &State, row: &Difference) -> bool {
-    is_surplus_line(row) && row.fen.is_negative() && may_be_unbooked_refund(row) && is_of_released_period(state, row)
-}
-
-fn is_surplus_line(row: &Difference) -> bool {
-    matches!(row.class, Class::TheirsOnly | Class::RepeatedLine)
-}
-
-fn is_of_released_period(state: &State, row: &Difference) -> bool {
-    state.restore.released.iter().any(|hold| listing_days_of(state, *hold, &row.counterparty).contains(&row.day))
-}
-
-/// Returns `true` for a line that is offset, in full or in part, against a refund that was not sent.
-pub(crate) fn is_offset_refund(state: &State, row: &Difference) -> bool {
-    (state.restore.hold.is_some() || is_of_released_period(state, row))
-        && is_surplus_line(row)
-        && row.item + row.assigned > row.parked
-        && row.msisdn.is_some()
-        && may_be_refund(row)
 }
 
 /// Checks that `resolution` does not pay a subscriber whom the lost group may have paid for the same difference.

@@ -10,8 +10,8 @@ use crate::base::ids::{CallId, DifferenceId};
 use crate::base::money::Money;
 use crate::rails::call::{Call, Subject};
 use crate::rails::{calls, payment_calls};
-use crate::restore::credits;
 use crate::restore::held_refunds::{key_of, released_holds_of};
+use crate::restore::lines::is_lost_refund;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 
@@ -33,8 +33,7 @@ impl LostRefundLines {
     pub(crate) fn evidence_of(&self, state: &State, call: &Call) -> Option<LostRefund> {
         released_holds_of(state, call).next()?;
         let lines = self.0.get_or_init(|| {
-            let open =
-                state.open_differences().filter(|row| row.claim_due.is_none() && credits::is_lost_refund(state, row));
+            let open = state.open_differences().filter(|row| row.claim_due.is_none() && is_lost_refund(state, row));
             open.map(|row| (row.id, subject_of(state, row))).collect()
         });
         let party = Counterparty::of_rail(call.rail);

@@ -17,6 +17,7 @@ mod files;
 pub mod gate;
 pub(crate) mod held_refunds;
 pub mod hold;
+pub(crate) mod lines;
 pub(crate) mod lost_refunds;
 pub mod release;
 pub mod rollback;

@@ -31,7 +31,7 @@ use crate::base::money::Money;
 use crate::base::time::{BusinessDay, LogTime};
 use crate::cold::ColdRef;
 use crate::rails::ocs;
-use crate::restore::credits;
+use crate::restore::lines::is_offset_refund;
 use crate::state::State;
 
 /// Number of differing lines that is always allowed, regardless of the file's size.
@@ -121,7 +121,7 @@ impl<'a> Matcher<'a> {
     #[must_use]
     pub fn new(state: &'a State, run: &'a Run) -> Self {
         let others = state.runs_of(&run.counterparty).filter(|other| other.id != run.id);
-        let offset = state.differences_of(run.id).filter(|row| credits::is_offset_refund(state, row));
+        let offset = state.differences_of(run.id).filter(|row| is_offset_refund(state, row));
         let mut offset_refunds = BTreeMap::<_, Vec<_>>::new();
         for (line, ours) in offset.filter_map(|row| Some((row.theirs.as_deref()?, row.ours.as_deref()))) {
             let key = (line.our_id.clone(), line.their_id.clone(), line.amount);

@@ -15,7 +15,7 @@ use crate::base::time::BusinessDay;
 use crate::orders::{OrderEvent, ReversalReason};
 use crate::rails::call::{Call, CallStep, Phase};
 use crate::rails::ocs;
-use crate::restore::{credits, held_refunds};
+use crate::restore::{held_refunds, lines};
 use crate::state::State;
 
 /// The classification of a file line that has no clearing entry.
@@ -200,7 +200,7 @@ impl UnclearLines {
         let mut lines = Self::default();
         // With a claim, staff have decided that a lost refund is not that of a call in doubt.
         let is_clear = |row: &Difference| {
-            row.status == DifferenceStatus::Decided || row.claim_due.is_some() && credits::is_lost_refund(state, row)
+            row.status == DifferenceStatus::Decided || row.claim_due.is_some() && lines::is_lost_refund(state, row)
         };
         let of_other_runs =
             |row: &&Difference| row.counterparty == run.counterparty && row.run != Some(run.id) && !is_clear(row);
