@@ -255,10 +255,12 @@ fn run_cells(keys: &[CellKey]) {
         let cells = Cell::open_all(harness, keys, async || virtual_accounts_move_to_the_upp(harness).await).await;
         println!("{} cells are set after {:?}", cells.len(), started.elapsed());
 
-        let mut results = run_without_kills(harness, &shop, &cells).await;
-        println!("the undisturbed have ended after {:?}", started.elapsed());
-        results.extend(run_killed_at_once(harness, &shop, &cells).await);
+        // These come first. After the late responses of other cells, a province expects its providers to be so slow
+        // that it does not send a call which an election has delayed, because their payment timeout is short.
+        let mut results = run_killed_at_once(harness, &shop, &cells).await;
         println!("purchases that were in flight have ended after {:?}", started.elapsed());
+        results.extend(run_without_kills(harness, &shop, &cells).await);
+        println!("the undisturbed have ended after {:?}", started.elapsed());
         results.extend(run_killed_at_steps(harness, &shop, &cells).await);
         println!("those at their steps have ended after {:?}", started.elapsed());
 
