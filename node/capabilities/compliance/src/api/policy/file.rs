@@ -235,7 +235,8 @@ mod tests {
         let mut keys = Policies::default().keys();
         keys.retain(|row| !is_accounting_key(&row.key));
         let expected = format!("{CHINA_TELECOM}{}", write(&keys));
-        if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() {
+        // The file is part of this crate, so writing it unchanged would rebuild the crates above.
+        if std::env::var_os("MPSS_UPDATE_GOLDEN").is_some() && SHIPPED[0].1 != expected {
             let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../config/policies/china-telecom.toml");
             std::fs::write(path, expected).unwrap();
         } else {
