@@ -3,7 +3,7 @@
 use crate::accounting::balancing::{DifferenceStatus, suspense};
 use crate::accounting::cdrs::write as cdrs;
 use crate::accounting::cdrs::{Cdr, CdrKind, Source};
-use crate::accounts::movement;
+use crate::accounts::{AccountKind, AccountSelector, movement};
 use crate::base::money::Money;
 use crate::controls::Permit;
 use crate::fulfilment::lottery::awards::credit;
@@ -22,8 +22,10 @@ pub(super) fn book(state: &mut State, lost: &LostCredit, purpose: Purpose) {
         Purpose::Sweep(wallet) => lost.amount.min(state.known_account(wallet).available),
         Purpose::Refund(_) | Purpose::Other => Money::ZERO,
     };
+    let wallet = state.select_account(lost.msisdn, AccountSelector::Kind(AccountKind::StoredValue));
     suspense::change(state, lost.difference, |row| {
         row.msisdn = Some(lost.msisdn);
+        row.wallet = row.wallet.or(wallet.map(|wallet| wallet.id).filter(|_| amount.is_positive()));
         row.item += amount;
         if row.item == Money::ZERO {
             row.status = DifferenceStatus::Decided;

@@ -6,6 +6,7 @@ use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::Class;
 use crate::accounts::AccountKind;
 use crate::base::ids::RailName;
+use crate::base::money::Money;
 use crate::rails::call::Phase;
 use crate::restore::files::listing_days_of;
 use crate::state::State;
@@ -67,4 +68,34 @@ pub(crate) fn is_offset_refund(state: &State, row: &Difference) -> bool {
         && row.item + row.assigned > row.parked
         && row.msisdn.is_some()
         && may_be_refund(row)
+}
+
+/// Returns `true` for a refund line of a released lost period that a corrected file has withdrawn.
+pub(crate) fn is_withdrawn_refund(state: &State, row: &Difference) -> bool {
+    is_surplus_line(row) && row.fen == Money::ZERO && may_be_refund(row) && is_of_released_period(state, row)
+}
+
+/// Returns `true` for a line of a current or released lost period that may be the credit of a withdrawal, whose money the
+/// restored wallet still has.
+pub(crate) fn may_be_lost_withdrawal(state: &State, row: &Difference) -> bool {
+    row.class == Class::TheirsOnly
+        && row.case.is_none()
+        && is_credit(row)
+        && credited_by(&row.counterparty).is_some_and(|(_, account)| account != AccountKind::StoredValue)
+        && is_of_lost_period(state, row)
+}
+
+/// Returns `true` for a line that a release has booked as a sweep or a prize, and that a corrected file has withdrawn or
+/// reduced since. Its item is owed to the subscriber.
+pub(crate) fn is_unpaid_credit(state: &State, row: &Difference) -> bool {
+    row.case.is_none()
+        && row.msisdn.is_some()
+        && row.item.is_positive()
+        && (row.recovered, row.assigned) == (Money::ZERO, Money::ZERO)
+        && is_credit(row)
+        && is_of_lost_period(state, row)
+}
+
+fn is_of_lost_period(state: &State, row: &Difference) -> bool {
+    state.restore.holds().any(|hold| listing_days_of(state, hold, &row.counterparty).contains(&row.day))
 }

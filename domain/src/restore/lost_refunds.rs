@@ -2,12 +2,13 @@
 
 use std::cell::OnceCell;
 
-use crate::accounting::balancing::{Difference, chargebacks, refunds, suspense};
+use crate::accounting::balancing::{CallCase, Difference, chargebacks, refunds, suspense};
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::unmatched;
 use crate::base::ids::{CallId, DifferenceId};
 use crate::base::money::Money;
+use crate::cold::pins;
 use crate::rails::call::{Call, Subject};
 use crate::rails::{calls, payment_calls};
 use crate::restore::held_refunds::{key_of, released_holds_of};
@@ -98,7 +99,7 @@ pub(crate) fn offset(state: &mut State, refund: CallId, lines: &[DifferenceId]) 
     let doubt = state.doubt_of(refund).expect("an abandoned refund has an item").clone();
     for &line in lines {
         if suspense::offset(state, doubt.id, line) {
-            suspense::change(state, line, |row| row.msisdn = row.msisdn.or(doubt.msisdn));
+            link_to_debit(state, line, &doubt);
         }
     }
     let unpaid = state.doubt_of(refund).expect("just found").item;
@@ -109,5 +110,25 @@ pub(crate) fn offset(state: &mut State, refund: CallId, lines: &[DifferenceId]) 
     refunds::record_return(state, &case, doubt.order, lines[0]);
     if unpaid == Money::ZERO {
         refunds::end_reversal(state, &case);
+    }
+}
+
+/// Makes an offset line concern the debit that the refund in `doubt` returns. If a corrected file withdraws the line,
+/// staff can then pay its amount to that subscriber.
+fn link_to_debit(state: &mut State, line: DifferenceId, doubt: &Difference) {
+    let case = doubt.case.as_deref().and_then(|refund| {
+        let debit = state.call(refund.call.original.as_ref()?.call)?;
+        Some(CallCase { call: debit.clone(), subject: state.purpose_of(debit).0, is_correction: true, booked: false })
+    });
+    let linked = suspense::change(state, line, |row| {
+        row.msisdn = row.msisdn.or(doubt.msisdn);
+        row.case.is_none().then(|| {
+            (row.order, row.sp) = (doubt.order, doubt.sp);
+            row.case = case.map(Box::new);
+            row.clone()
+        })
+    });
+    if let Some(row) = linked {
+        pins::pin_difference(state, &row);
     }
 }

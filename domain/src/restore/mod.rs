@@ -123,6 +123,18 @@ pub(crate) struct RestoreRows {
     pub(crate) partly_released: Option<LogTime>,
 }
 
+impl RestoreRows {
+    /// Returns the ended holds and the current one, oldest first.
+    fn holds(&self) -> impl Iterator<Item = PayoutHold> {
+        self.released.iter().copied().chain(self.hold)
+    }
+
+    /// Returns `true` if `at` is in the lost period of any restore.
+    pub(crate) fn is_lost(&self, at: LogTime) -> bool {
+        self.holds().any(|hold| (hold.from..=hold.until).contains(&at))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

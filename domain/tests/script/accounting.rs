@@ -201,11 +201,13 @@ impl Runner {
                 let resolution =
                     Resolution::from_name(step.need("resolution")?).ok_or("there is no such resolution")?;
                 let sp = step.get("sp").map(|sp| self.sps[sp]);
+                let msisdn = step.get("msisdn").map(|number| number.parse().expect("a phone number"));
                 let decisions = step.names[1..].iter().map(|name| Decision {
                     difference: self.difference(name),
                     resolution,
                     note: String::new(),
                     sp,
+                    msisdn,
                 });
                 Command::Adjust(Adjust { decisions: decisions.collect() })
             }

@@ -15,6 +15,7 @@ import threading
 import time
 import tomllib
 from datetime import datetime
+from decimal import Decimal
 from pathlib import Path
 
 import pytest
@@ -31,6 +32,7 @@ SOLD_ON, LOST_ON = "2026-11-23", "2026-11-24"
 USERS = {"an": "security,reviewer", "bao": "security", "mei": "operator,reviewer", "fang": "finance", "lan": "finance"}
 SUBSCRIBERS = {"44": "18922000001", "11": "18910000001"}
 CUSTODY = {"name": "MPSS", "bank": "ICBC", "number": "0044010001"}
+FILE_HEADER = "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day"
 SECONDS_PER_CODE = 30
 
 
@@ -166,8 +168,8 @@ class Province:
         self.request_ok("mei", f"POST /v1/products/{self.product}/publish")
         self.app, counter = self.channel("app"), self.channel("counter --daily-limit 1000.00")
         opening = {"msisdn": SUBSCRIBERS[self.code], "kind": "virtual", "payment_password": PASSWORD}
-        account = self.public.request_ok("POST /v1/accounts", self.app, opening)["account_id"]
-        self.public.request_ok(f"POST /v1/accounts/{account}/top-ups", counter, {"method": "cash", "amount": "100.00"})
+        self.account = self.public.request_ok("POST /v1/accounts", self.app, opening)["account_id"]
+        self.public.request_ok(f"POST /v1/accounts/{self.account}/top-ups", counter, {"method": "cash", "amount": "100.00"})
 
     def sell_to(self, home):
         """Sells to the subscriber of the province `home`, and returns the id of the delivered order."""
@@ -248,8 +250,23 @@ def nation(request, mpss, billing):
 def custody_statement(reference, fen):
     """The bank's statement of the lost day, on which it executed one payout."""
     line = lambda amount: f"{LOST_ON}T00:00:00+08:00,{amount},0,done,{LOST_ON}"
-    header = "line,kind,our_id,their_id,time,amount_fen,fee_fen,status,day"
-    return f"{header}\n1,opening,,,{line(fen)}\n2,payout,{reference},b1,{line(fen)}\n3,closing,,,{line(0)}\n4,total,custody,{CUSTODY['number']},{line(2 * fen)}\n"
+    return f"{FILE_HEADER}\n1,opening,,,{line(fen)}\n2,payout,{reference},b1,{line(fen)}\n3,closing,,,{line(0)}\n4,total,custody,{CUSTODY['number']},{line(2 * fen)}\n"
+
+
+def recover_lost_withdrawal(province, pages):
+    """Posts a credit that only the bank's file of the lost day knows to the subscriber's wallet, in the console."""
+    line = f"{LOST_ON}T10:00:00+08:00,2000,0,done,{LOST_ON}"
+    Path("bank.csv").write_text(f"{FILE_HEADER}\n1,credit,900,b2,{line}\n2,total,bank,,{line}\n")
+    province.run(f"finance recon bank.csv --url {province.operator.url}", **province.user("fang"))
+    (difference,) = province.request_ok("fang", "GET /v1/differences?counterparty=bank")["differences"]
+    balance = lambda: Decimal(province.request_ok("mei", f"GET /v1/accounts/{province.account}")["balance"])
+    before, page, number = balance(), f"/finance/differences/{difference['difference_id']}", SUBSCRIBERS[province.code]
+    form = pages.go(page).body
+    expect("the form offers the wallet, and asks for the number", ['value="charge_wallet"' in form, 'name="msisdn"' in form], [True, True])
+    adjustment = pages.go(page, resolution="charge_wallet", msisdn=number, note="confirmed with the bank").body
+    expect("the adjustment shows the checker whose wallet it debits", f"{number[:3]}****{number[-4:]}" in adjustment, True)
+    province.approve("lan", re.search(r"M\d{17}-\d\d-\d+", adjustment)[0])
+    expect("the amount recovered from the wallet", before - balance(), 20)
 
 
 def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation, billing):
@@ -273,6 +290,7 @@ def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation
     province.request_ok("fang", f"PUT /v1/agreements/{payee}", {"settle": {"automatic": False}}, checker="lan")
     province.request_ok("fang", f"PUT /v1/sps/{province.sp}/payout-account", CUSTODY | {"name": "Tea House", "number": "0044010002"}, checker="lan")
     province.request_ok("fang", "PUT /v1/accounting-policy", {"custody_account": CUSTODY}, checker="lan")
+    province.request_ok("fang", "PUT /v1/agreements/bank", {}, checker="lan")
     kept = roam()
     begin_day(LOST_ON)
     wait_for_certificate(SOLD_ON)
@@ -329,6 +347,7 @@ def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation
     pages = PageClient(province.operator)
     pages.go("/operator/sign-in")
     pages.go("/operator/sign-in", name="fang", password=STAFF_PASSWORD, one_time_code=province.one_time_code("fang"))
+    recover_lost_withdrawal(province, pages)
     expect("the form offers the payee by name", f'<option value="{payee}"' in pages.go("/finance/settlements").body, True)
     requested = pages.go("/finance/settlements/release", **{f"payee_{reference}": payee})
     province.approve("lan", re.search(r"M\d{17}-\d\d-\d+", requested.body)[0])

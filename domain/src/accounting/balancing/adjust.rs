@@ -76,12 +76,15 @@ impl State {
         if !matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview) {
             return Err(Refusal::DifferenceInvalidStatus);
         }
-        if self.is_possible(row, decision.resolution, decision.sp) {
-            credits::check_not_paid_by_lost_group(self, row, decision.resolution)
-        } else {
-            Err(Refusal::ResolutionNotAllowed)
-        }
+        check_possible(self, decision)
     }
+}
+
+fn check_possible(state: &State, decision: &Decision) -> Result<(), Refusal> {
+    let row = resolutions::difference_of(state, decision)
+        .filter(|row| state.is_possible(row, decision.resolution, decision.sp))
+        .ok_or(Refusal::ResolutionNotAllowed)?;
+    credits::check_not_paid_by_lost_group(state, &row, decision.resolution)
 }
 
 /// Posts the decisions, or stores them for approval by a checker.
@@ -100,9 +103,7 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
     {
         return Err(Refusal::DifferenceInvalidStatus);
     }
-    // Each decision was checked against the whole balance.
-    let mut wallets = BTreeSet::new();
-    if !command.decisions.iter().filter_map(|decision| wallet_part(state, decision)).all(|(id, _)| wallets.insert(id)) {
+    if charges_wallet_twice(state, command.decisions.iter()) {
         return Err(Refusal::ResolutionNotAllowed);
     }
     // Two files can list one debit in doubt, and the first line that is accepted ends the doubt.
@@ -137,8 +138,15 @@ pub(crate) fn adjust(state: &mut State, command: &Adjust) -> Result<Outcome, Ref
 
 /// Returns the wallet and the amount that a `charge_wallet` decision would resolve now.
 fn wallet_part(state: &State, decision: &Decision) -> Option<(AccountId, Money)> {
-    let row = state.difference(decision.difference).filter(|_| decision.resolution == Resolution::ChargeWallet)?;
-    resolutions::wallet_part(state, row)
+    let row =
+        resolutions::difference_of(state, decision).filter(|_| decision.resolution == Resolution::ChargeWallet)?;
+    resolutions::wallet_part(state, &row)
+}
+
+/// Returns `true` if two decisions charge one wallet. Each is checked against its whole balance.
+fn charges_wallet_twice<'a>(state: &State, decisions: impl Iterator<Item = &'a Decision>) -> bool {
+    let mut wallets = BTreeSet::new();
+    !decisions.filter_map(|decision| wallet_part(state, decision)).all(|(id, _)| wallets.insert(id))
 }
 
 /// Stores an adjustment that needs a checker, and opens its approval request.
@@ -163,7 +171,7 @@ pub(crate) fn approval_case(state: &State, row: &Adjustment) -> Case {
 
 /// Returns the affected subscribers.
 fn customers_of<'a>(state: &State, decisions: impl Iterator<Item = &'a Decision>) -> Vec<Msisdn> {
-    decisions.filter_map(|decision| state.difference(decision.difference)?.msisdn).collect()
+    decisions.filter_map(|decision| state.subscriber_of(decision)).collect()
 }
 
 /// Applies the decision on an adjustment's approval request.
@@ -207,12 +215,11 @@ pub(crate) fn decide_adjustment(
         let is_valid = |(decision, amount): &(Decision, Money)| {
             is_paused(state, decision)
                 && wallet_part(state, decision).is_none_or(|(_, part)| part.abs() >= amount.abs())
-                && state.difference(decision.difference).is_some_and(|row| {
-                    state.is_possible(row, decision.resolution, decision.sp)
-                        && credits::check_not_paid_by_lost_group(state, row, decision.resolution).is_ok()
-                })
+                && check_possible(state, decision).is_ok()
         };
-        if !row.decisions.iter().all(is_valid) {
+        // The wallet of a decision may have changed since the proposal.
+        let decisions = row.decisions.iter().map(|(decision, _)| decision);
+        if !row.decisions.iter().all(is_valid) || charges_wallet_twice(state, decisions) {
             return Err(Refusal::DifferenceInvalidStatus);
         }
         post(state, row);
@@ -305,7 +312,7 @@ pub(crate) fn auto_resolve(state: &mut State, id: DifferenceId, day: BusinessDay
         {
             return;
         }
-        let adjustment = new_adjustment(state, &[Decision { difference: id, resolution, note, sp }]);
+        let adjustment = new_adjustment(state, &[Decision { difference: id, resolution, note, sp, msisdn: None }]);
         post(state, adjustment);
     }
 }
@@ -327,6 +334,7 @@ pub(crate) fn write_off_tolerated(state: &mut State, id: DifferenceId) {
             resolution: Resolution::WriteOff,
             note: "within the tolerance".to_owned(),
             sp: None,
+            msisdn: None,
         };
         let adjustment = new_adjustment(state, &[decision]);
         post(state, adjustment);
@@ -347,7 +355,8 @@ pub(crate) fn resolve_for_dispute(
         if !is_open || amount < row.item || !state.is_possible(row, resolution, None) {
             return None;
         }
-        decisions.push((Decision { difference, resolution, note: format!("dispute {dispute}"), sp: None }, amount));
+        let note = format!("dispute {dispute}");
+        decisions.push((Decision { difference, resolution, note, sp: None, msisdn: None }, amount));
     }
     // The node is the maker, because the user whose command has closed the dispute may not make adjustments.
     let caller = (state.entry.actor.take(), state.entry.staff.take());

@@ -15,6 +15,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::rails::call::{Call, CallStep, OriginalCall, Phase, Subject};
 use crate::rails::payment_calls;
+use crate::restore::lines;
 use crate::state::State;
 use crate::state::timer::{Timer, TimerKind};
 
@@ -210,9 +211,11 @@ pub(crate) fn offset(state: &mut State, id: DifferenceId) {
     related::offset(state, id);
 }
 
-/// Returns the net amount that the dispute of `row` has taken from the subscriber's wallet, in fen.
+/// Returns the net amount that `row` and the other differences of its dispute have taken from the subscriber's wallet,
+/// in fen.
 pub(super) fn recovered(state: &State, row: &Difference) -> Money {
-    dispute_of(state, row.id).into_iter().map(|row| row.recovered).sum()
+    let others = dispute_of(state, row.id).into_iter().filter(|other| other.id != row.id);
+    others.chain([row]).map(|row| row.recovered).sum()
 }
 
 /// Returns the decision that assigned the loss that `reversal` makes good, if one party has borne all of that loss.
@@ -278,16 +281,25 @@ fn excess(state: &State, call: &Call, amount: Money) -> Money {
     let (rows, disputed) = charged_back(state, call);
     let Some(debit) = debit_of(call).filter(|_| disputed.is_positive()) else { return Money::ZERO };
     let by_adjustments = rows.iter().flat_map(|row| &row.calls).filter_map(|id| state.call(*id));
+    let is_return = |call: &Call| matches!(call.step, CallStep::Void | CallStep::Refund);
+    // After a restore, such a return was not sent because a line of the provider had its amount.
+    let is_offset = |call: &Call| is_return(call) && call.phase == Phase::Abandoned && call.sent == 0;
     // A call that repeats an unexecuted return takes its place, so that return must not count as well.
-    let is_repeat = is_correction
-        && related::items(state, call).into_iter().any(|row| {
-            row.parked >= amount
-                && row.case.as_ref().is_some_and(|case| matches!(case.call.step, CallStep::Void | CallStep::Refund))
-        });
+    let is_repeated = |row: &Difference| {
+        if lines::is_withdrawn_refund(state, row) {
+            // Staff decide on the line's debit, and the refund is then a correction.
+            (if is_correction { !row.calls.is_empty() } else { call.step.is_debit() && row.item == amount })
+                && row.theirs.as_ref().is_some_and(|line| line.amount >= amount)
+                && state.calls_about(subject).any(is_offset)
+        } else {
+            is_correction && row.parked >= amount && row.case.as_ref().is_some_and(|case| is_return(&case.call))
+        }
+    };
+    let is_repeat = related::items(state, call).into_iter().any(is_repeated);
     let amount = if is_repeat { Money::ZERO } else { amount };
     let returns = state.calls_about(subject).chain(by_adjustments).filter(|other| {
         let may_be_done = !matches!(other.phase, Phase::Queued | Phase::Ready | Phase::Declined(_) | Phase::NotDone);
-        other.id != call.id && matches!(other.step, CallStep::Void | CallStep::Refund) && may_be_done
+        other.id != call.id && is_return(other) && may_be_done
     });
     amount + disputed + returns.map(|other| other.amount).sum::<Money>() - debit.amount
 }

@@ -43,13 +43,15 @@ named_enum! {
         AcceptCounterparty "accept_counterparty",
         /// 退还: refunds the subscriber through the original channel, or pays an unexecuted prize again.
         Refund "refund",
-        /// Credits the subscriber's stored value, after the original channel has declined.
+        /// Credits the subscriber's stored value, after the original channel has declined, or has withdrawn the line of a
+        /// lost credit.
         CreditWallet "credit_wallet",
         /// 追讨: claims the amount from the counterparty; the difference stays open.
         Claim "claim",
         /// Posts the amount to the SP's account.
         ChargeSp "charge_sp",
-        /// Recovers the chargeback of a top-up from the wallet, up to its available balance, or returns what was recovered.
+        /// Recovers the chargeback of a top-up, or a withdrawal that a restore has lost, from the wallet, up to its
+        /// available balance; or returns what was recovered.
         ChargeWallet "charge_wallet",
         /// 核销: writes the amount off.
         WriteOff "write_off",
@@ -206,6 +208,8 @@ pub struct Difference {
     pub(crate) key: u128,
     /// The amount that `charge_wallet` has debited, in fen; negative if it has credited the wallet.
     pub(crate) recovered: Money,
+    /// The wallet of the subscriber for whom a lost credit is booked. Its number may change, or pass to a new owner.
+    pub(crate) wallet: Option<AccountId>,
     /// The part of the item that was written off, or posted to an SP or a payer account, in fen; negative for a loss.
     pub(crate) assigned: Money,
     /// Calls that refund the money.
@@ -260,6 +264,9 @@ pub struct Decision {
     pub note: String,
     /// The SP for `charge_sp` if the difference names none, such as for money that an SP pays in.
     pub sp: Option<SpId>,
+    /// The subscriber for `charge_wallet` if the difference is a withdrawal that a restore has lost. A provider's file
+    /// does not name the subscriber.
+    pub msisdn: Option<Msisdn>,
 }
 
 /// An adjustment (调账): decisions that are made and approved together.

@@ -81,7 +81,8 @@ impl State {
 
 /// Returns the stored-value account of the subscriber whom a difference concerns, who may no longer have the number.
 pub(super) fn wallet_of(state: &State, row: &Difference) -> Option<Account> {
-    let account = row.case.as_ref().and_then(|case| state.account(case.call.account));
+    let id = row.wallet.or(row.case.as_ref().map(|case| case.call.account));
+    let account = id.and_then(|id| state.account(id));
     let msisdn = account.map(|account| account.msisdn).or(row.msisdn)?;
     match account.and_then(|account| state.former_owner_of(account.id)) {
         Some(owner) => state.account(owner.wallet),

@@ -1,5 +1,7 @@
 //! Resolutions of a difference (accounting 4.3, 4.4): the preconditions, postings and reversal of each.
 
+use std::borrow::Cow;
+
 use mpss_mutants::mutant;
 
 use crate::accounting::balancing::queries::{failed_capture, wallet_of, wallets_of_top_up};
@@ -15,7 +17,8 @@ use crate::accounting::reconciliation::Class;
 use crate::accounting::{events, posting};
 use crate::accounts::movement::{self, Movement, OpenOrders, Step};
 use crate::accounts::withdrawal::{self, WithdrawalStatus};
-use crate::base::ids::{AccountId, AdjustmentId, IssuedId, RailName, SpId, WithdrawalId};
+use crate::accounts::{AccountKind, AccountSelector};
+use crate::base::ids::{AccountId, AdjustmentId, AnyId, IssuedId, Msisdn, RailName, SpId, WithdrawalId};
 use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
@@ -26,7 +29,7 @@ use crate::fulfilment::lottery::awards::{PrizeStatus, credit};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::{calls, ocs, payment_calls};
-use crate::restore::hold;
+use crate::restore::{hold, lines};
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
 use crate::state::State;
@@ -121,7 +124,9 @@ fn move_of(state: &State, row: &Difference, resolution: Resolution, sp: Option<S
         }
         Resolution::Refund if is_owed_back => Some(Move::Refund),
         Resolution::Refund if is_unpaid_prize(state, row) => Some(Move::PayAgain),
-        Resolution::CreditWallet if is_owed_back && row.doubt_outcome == DoubtOutcome::Declined => {
+        Resolution::CreditWallet
+            if is_owed_back && row.doubt_outcome == DoubtOutcome::Declined || lines::is_unpaid_credit(state, row) =>
+        {
             wallet_of(state, row).map(|account| Move::CreditWallet(account.id))
         }
         Resolution::Claim if row.item.is_negative() || row.item == Money::ZERO && row.fen != Money::ZERO => {
@@ -175,8 +180,25 @@ fn is_unexecuted_credit(state: &State, row: &Difference) -> bool {
         && !related::has_loss(state, call)
 }
 
-/// Returns the wallet whose top-up is disputed, and the part of the item that it can bear or is owed; never zero.
+/// Returns the difference of a decision, with the wallet that the decision names. Returns `None` if there is no such
+/// difference, or the decision may not name that wallet.
+pub(super) fn difference_of<'a>(state: &'a State, decision: &Decision) -> Option<Cow<'a, Difference>> {
+    let row = state.difference(decision.difference)?;
+    let Some(msisdn) = decision.msisdn else { return Some(Cow::Borrowed(row)) };
+    let wallet = state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue))?.id;
+    let is_allowed = decision.resolution == Resolution::ChargeWallet
+        && (state.needs_subscriber(row) || wallet_of(state, row).is_some_and(|known| known.id == wallet));
+    is_allowed.then(|| Cow::Owned(Difference { wallet: Some(wallet), ..row.clone() }))
+}
+
+/// Returns the wallet whose top-up is disputed or whose withdrawal is lost, and the part of the item that it can bear or
+/// is owed; never zero.
 pub(super) fn wallet_part(state: &State, row: &Difference) -> Option<(AccountId, Money)> {
+    if lines::may_be_lost_withdrawal(state, row) {
+        let wallet = row.wallet.and(wallet_of(state, row))?;
+        let part = row.item.clamp(-wallet.available, row.recovered);
+        return (part != Money::ZERO).then_some((wallet.id, part));
+    }
     let case =
         row.case.as_deref().filter(|_| chargebacks::is_of_top_up(row) && !chargebacks::exceeds_debit(state, row))?;
     let wallet = if row.item.is_negative() {
@@ -196,6 +218,21 @@ impl State {
     pub fn is_possible(&self, row: &Difference, resolution: Resolution, sp: Option<SpId>) -> bool {
         move_of(self, row, resolution, sp).is_some()
     }
+
+    /// Returns `true` if `charge_wallet` is possible with a [`Decision::msisdn`], because the difference may be a lost
+    /// withdrawal and is booked for no wallet yet.
+    #[must_use]
+    pub fn needs_subscriber(&self, row: &Difference) -> bool {
+        row.item.is_negative() && row.wallet.is_none() && lines::may_be_lost_withdrawal(self, row)
+    }
+
+    /// Returns the subscriber whom a decision concerns, if it is known.
+    #[must_use]
+    pub fn subscriber_of(&self, decision: &Decision) -> Option<Msisdn> {
+        let row = self.difference(decision.difference)?;
+        let charged = row.wallet.and_then(|id| self.account(id)).map(|wallet| wallet.msisdn);
+        decision.msisdn.or(charged).or(row.msisdn)
+    }
 }
 
 /// Returns `true` if `resolution` sends money to a subscriber or credits a payer account.
@@ -206,13 +243,17 @@ pub(crate) fn pays_subscriber(state: &State, row: &Difference, resolution: Resol
     )
 }
 
-/// Posts a validated decision. Only a charge for a chargeback may resolve an `amount` less than the item.
+/// Posts a validated decision. Only a charge to a wallet, or to an SP for a chargeback, may resolve an `amount` less than
+/// the item.
 pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amount: Money) {
-    let row = state.difference(decision.difference).expect("the command has found it").clone();
+    let row = difference_of(state, decision).expect("the command has found it").into_owned();
     let effect =
         move_of(state, &row, decision.resolution, decision.sp).expect("the command has validated the resolution");
-    let is_charge = matches!(decision.resolution, Resolution::ChargeWallet | Resolution::ChargeSp);
-    let amount = if is_charge && row.class == Class::Chargeback { amount } else { row.item };
+    let amount = match decision.resolution {
+        Resolution::ChargeWallet => amount,
+        Resolution::ChargeSp if row.class == Class::Chargeback => amount,
+        _ => row.item,
+    };
     let claim_due =
         BusinessDay(state.open_day().0 + u32::from(state.terms_on(&row.counterparty, row.day).suspense_days));
     suspense::change(state, row.id, |row| {
@@ -229,7 +270,9 @@ pub(super) fn post(state: &mut State, id: AdjustmentId, decision: &Decision, amo
     move_item(state, id, &row, effect, amount);
     let Some(case) = row.case.as_deref() else { return };
     let call = &case.call;
-    if matches!(effect, Move::Refund | Move::PayAgain) && call.phase == Phase::Approved && call.step.is_credit() {
+    // A line that was offset against a refund has the records of that refund.
+    let is_recorded = call.phase == Phase::Approved && call.step.is_credit() || lines::is_offset_refund(state, &row);
+    if matches!(effect, Move::Refund | Move::PayAgain) && is_recorded {
         refunds::retract(state, case, row.order, id, amount);
     }
     match (effect, case.subject) {
@@ -315,7 +358,10 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
         }
         Move::CreditWallet(account) => return move_wallet(state, id, row, account, item),
         Move::ChargeWallet(account) => {
-            suspense::change(state, row.id, |row| row.recovered -= item);
+            suspense::change(state, row.id, |row| {
+                row.recovered -= item;
+                row.wallet = row.case.is_none().then_some(account);
+            });
             return move_wallet(state, id, row, account, item);
         }
         Move::Corporate(effect) => return differences::post(state, id, row, effect, item),
@@ -345,7 +391,6 @@ fn move_item(state: &mut State, id: AdjustmentId, row: &Difference, effect: Move
 }
 
 fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: AccountId, item: Money) {
-    let case = row.case.as_deref().expect("the resolution was validated");
     let (step, kind) = if item.is_positive() {
         (Step::Credit, CdrKind::CorrectionCredit)
     } else {
@@ -368,6 +413,10 @@ fn move_wallet(state: &mut State, id: AdjustmentId, row: &Difference, account: A
         },
     );
     cdrs::charge(state, |state| {
+        let Some(case) = row.case.as_deref() else {
+            let plain = cdrs::plain(state, kind, state.known_account(account).msisdn, amount);
+            return Cdr { event: Some(AnyId::of(id)), reason: "lost_credit".to_owned(), ..plain };
+        };
         let record = Cdr { amount, ..refunds::correction(state, kind, case, row.order, id) };
         if row.class == Class::Chargeback { Cdr { reason: "chargeback".to_owned(), ..record } } else { record }
     });
@@ -386,7 +435,9 @@ fn posted_move(
     already_debited: Money,
 ) -> Result<Move, Refusal> {
     let row = state.difference(decision.difference).ok_or(Refusal::DifferenceNotFound)?;
-    if row.adjustment != Some(posted) && row.status != DifferenceStatus::Proposed {
+    // A lost withdrawal is charged in parts, and each may have been taken from the wrong wallet.
+    let is_part = decision.resolution == Resolution::ChargeWallet && row.wallet.is_some() && item.is_negative();
+    if row.adjustment != Some(posted) && row.status != DifferenceStatus::Proposed && !is_part {
         return Err(Refusal::AdjustmentInvalidStatus);
     }
     let at = state.adjustment(posted).map_or(state.now, |adjustment| adjustment.at);
@@ -427,9 +478,8 @@ pub(super) fn check_reversible(
 ) -> Result<(), Refusal> {
     let mut already_debited = std::collections::BTreeMap::new();
     decisions.iter().try_for_each(|decided| {
-        let before = already_debited
-            .entry(state.difference(decided.0.difference).and_then(|row| row.msisdn))
-            .or_insert(Money::ZERO);
+        let wallet = state.difference(decided.0.difference).and_then(|row| wallet_of(state, row));
+        let before = already_debited.entry(wallet.map(|wallet| wallet.id)).or_insert(Money::ZERO);
         if let Move::CreditWallet(_) | Move::ChargeWallet(_) = posted_move(state, posted, decided, *before)? {
             *before += decided.1;
         }
@@ -451,6 +501,7 @@ pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, de
             DifferenceStatus::Open
         };
         row.case.iter_mut().for_each(|case| case.booked &= effect != Move::Book);
+        row.wallet.take_if(|_| matches!(effect, Move::ChargeWallet(_)) && row.recovered == Money::ZERO);
     });
     if let Some(case) = row.case.as_deref().filter(|_| effect == Move::Book) {
         unbook(state, id, &row, case);

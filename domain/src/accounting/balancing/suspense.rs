@@ -60,6 +60,7 @@ pub(crate) fn blank(
         claim_due: None,
         key: 0,
         recovered: Money::ZERO,
+        wallet: None,
         assigned: Money::ZERO,
         calls: Vec::new(),
     }

@@ -1,6 +1,6 @@
 //! Matching (accounting 3.5): a pure function of the state, our clearing entries and their file. It runs on the leader,
 //! outside `apply`. The result does not depend on the node that computes it. The order of the file's lines decides only
-//! which lines without money exceed `MONEYLESS_MAX`.
+//! which lines without money exceed `MONEYLESS_MAX`, and which of two exact matches of one entry is the duplicate.
 //!
 //! ```text
 //!  Matcher::new ─▶ our_entry … ─▶ their_line … ─▶ finish ─▶ RecordMatch, part by part

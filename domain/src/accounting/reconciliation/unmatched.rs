@@ -100,9 +100,12 @@ fn classify_id(state: &State, party: &Counterparty, kind: ClearingKind, id: AnyI
         state.award(award).is_some_and(|award| *party == Counterparty::Sp(award.sp))
     } else if let Some(payment) = id.as_id::<PaymentId>() {
         *party == Counterparty::Upp && state.rails.upp.numbers.get(&payment).is_some()
+    } else if id.as_id::<CallId>().is_some() {
+        // The ISMP and the OCS name a refund or a credit by its own call, which a restore may have lost.
+        state.restore.is_lost(id.issued_at())
     } else {
         // Refunds and cash top-ups have no row under their id, so any id that we could have issued is accepted.
-        id.as_id::<CallId>().is_none() && id.issued_at() <= state.now
+        id.issued_at() <= state.now
     };
     let is_ours = id.province() == Some(state.province) && (is_theirs || state.may_be_pruned(id.issued_at()));
     if is_ours { Class::TheirsOnly } else { Class::UnknownOrder }

@@ -83,7 +83,7 @@ impl Filter {
 }
 
 /// Returns the resolutions currently possible for a difference. `charge_sp` is also possible for any item if an SP is
-/// named.
+/// named, and `charge_wallet` for a lost withdrawal if its subscriber is named.
 #[must_use]
 pub fn resolutions_of(state: &State, row: &Difference) -> Vec<Resolution> {
     let is_open = matches!(row.status, DifferenceStatus::Open | DifferenceStatus::NeedsReview);

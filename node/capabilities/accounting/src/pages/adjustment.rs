@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use mpss_api::ApiProblem;
 use mpss_client::AdjustmentSummary;
-use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus};
+use mpss_domain::Msisdn;
+use mpss_domain::accounting::balancing::{Adjustment, AdjustmentStatus, Resolution};
 use mpss_domain::staff::Permission;
 use mpss_pages::builder::{Cell, Field, Form, Table};
 use mpss_pages::console::Console;
@@ -112,9 +113,16 @@ fn render(console: &Console<'_>, problem: Option<&ApiProblem>) -> PageResult {
                 Cell::text(known.class.label(lang)).link(format!("{DIFFERENCES}/{}", known.id)).caption(about)
             },
         );
-        let sp = decision.sp.map_or_else(String::new, |sp| format!(" · {}", console.sp_name(sp)));
-        let resolution =
-            Cell::text(format!("{}{sp}", decision.resolution.label(lang))).caption(note(console, row, &decision.note));
+        let party = match decision.resolution {
+            Resolution::ChargeWallet => console.state.subscriber_of(decision).map(Msisdn::masked),
+            _ => decision.sp.map(|sp| console.sp_name(sp)),
+        };
+        let party = party.map_or_else(String::new, |name| format!(" · {name}"));
+        let resolution = Cell::text(format!("{}{party}", decision.resolution.label(lang))).caption(note(
+            console,
+            row,
+            &decision.note,
+        ));
         decisions.row([difference_cell, resolution, super::suspense::with_side(console, *item)]);
     }
     page.table(decisions);

@@ -12,7 +12,6 @@ use mpss_pages::labelled::{Labelled, consequence};
 use mpss_pages::request::{ErrorPage, PageRequest, PageResult};
 use mpss_pages::routes::{CASH, DIFFERENCES, ORDERS, RUNS};
 use mpss_pages::task::input::{self, Input};
-use serde_json::Value;
 
 use super::{adjustment, differences, suspense};
 
@@ -22,18 +21,31 @@ pub(super) async fn show(request: PageRequest) -> PageResult {
 
 pub(super) async fn decide(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::ReconAdjust).await?;
-    let is_charged = request.form.get("resolution") == Resolution::ChargeSp.name();
-    let sp = match if is_charged { merchant().read(&request, &request.form) } else { Ok(Value::Null) } {
-        Ok(sp) => sp,
+    let read = |field, input: Input| input.read(&request, &request.form).map(|value| Some((field, value)));
+    let party = match Resolution::from_name(request.form.get("resolution")) {
+        Some(Resolution::ChargeSp) => read("sp_id", merchant()),
+        Some(Resolution::ChargeWallet) => read("msisdn", subscriber()),
+        _ => Ok(None),
+    };
+    let party = match party {
+        Ok(party) => party,
         Err(error) => return Ok(build(&console)?.render_with(StatusCode::BAD_REQUEST, Some(error))),
     };
-    let adjusted = differences::adjust(&console, &[request.id()], sp).await;
+    let adjusted = differences::adjust(&console, &[request.id()], party).await;
     adjusted.or_else(|problem| Ok(build(&console)?.render(Some(&problem))))
 }
 
 /// Returns the choice of the merchant for an item that has none.
 fn merchant() -> Input {
     input::merchant("sp_id").optional().hint("仅在计入商户账户时选择。", "Only when posting to a merchant account.")
+}
+
+/// Returns the input for the subscriber of a withdrawal that a restore has lost.
+fn subscriber() -> Input {
+    input::phone("msisdn", "提现用户的手机号码", "Phone number of the subscriber who withdrew it").optional().hint(
+        "仅在计入用户钱包时填写。请先向对方核实该笔入账的用户。",
+        "Only when posting to a wallet. Ask the counterparty which subscriber it credited.",
+    )
 }
 
 fn build<'a>(console: &Console<'a>) -> Result<PageBuilder<'a>, ErrorPage> {
@@ -183,6 +195,10 @@ fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
     if needs_merchant && !resolutions.contains(&Resolution::ChargeSp) {
         resolutions.push(Resolution::ChargeSp);
     }
+    let needs_subscriber = !resolutions.is_empty() && console.state.needs_subscriber(row);
+    if needs_subscriber && !resolutions.contains(&Resolution::ChargeWallet) {
+        resolutions.push(Resolution::ChargeWallet);
+    }
     if resolutions.is_empty() {
         return;
     }
@@ -197,6 +213,9 @@ fn add_resolution_form(console: &Console<'_>, page: &mut PageBuilder<'_>, row: &
     );
     if needs_merchant {
         form = form.field(merchant().field(console.request, submitted));
+    }
+    if needs_subscriber {
+        form = form.field(subscriber().field(console.request, submitted));
     }
     let from = Cell::yuan(console.state.terms_on(&row.counterparty, console.today()).approval_from).plain_text();
     page.heading(console.t("差错处理", "Resolve"));

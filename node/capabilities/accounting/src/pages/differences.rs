@@ -191,13 +191,17 @@ pub fn cells(console: &Console<'_>, row: &Difference) -> [Cell; 5] {
     ]
 }
 
-/// Resolves the differences `ids` as the form specifies and redirects to the adjustment. `sp` is the merchant to
-/// charge, or null.
-pub(super) async fn adjust(console: &Console<'_>, ids: &[&str], sp: Value) -> Result<Response, ApiProblem> {
+/// Resolves the differences `ids` as the form specifies and redirects to the adjustment. `party` is the field
+/// and the value that name the merchant or the subscriber to charge.
+pub(super) async fn adjust(
+    console: &Console<'_>,
+    ids: &[&str],
+    party: Option<(&str, Value)>,
+) -> Result<Response, ApiProblem> {
     let form = &console.request.form;
     let mut body = json!({ "difference_ids": ids, "resolution": form.get("resolution"), "note": form.get("note") });
-    if !sp.is_null() {
-        body["sp_id"] = sp;
+    if let Some((field, value)) = party.filter(|(_, value)| !value.is_null()) {
+        body[field] = value;
     }
     let AdjustmentSummary { adjustment_id, .. } = console.change(&["adjustments"], body).await?;
     Ok(console.request.redirect(&format!("{ADJUSTMENTS}/{adjustment_id}")))
@@ -205,7 +209,7 @@ pub(super) async fn adjust(console: &Console<'_>, ids: &[&str], sp: Value) -> Re
 
 pub(super) async fn decide(request: PageRequest) -> PageResult {
     let console = Console::open(&request, Permission::ReconAdjust).await?;
-    let done = async { adjust(&console, &selected_ids(&request)?, Value::Null).await };
+    let done = async { adjust(&console, &selected_ids(&request)?, None).await };
     Ok(done.await.unwrap_or_else(|problem| render(&console, Some(&problem))))
 }
 

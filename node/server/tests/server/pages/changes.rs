@@ -84,7 +84,8 @@ async fn audit_log_in_chinese_has_no_raw_names_of_enumerations() {
 
     let (site, _) = site().await;
     let difference = "D20260101120000000-44-00001".parse().unwrap();
-    let decision = Decision { difference, resolution: Resolution::WriteOff, note: String::new(), sp: None };
+    let decision =
+        Decision { difference, resolution: Resolution::WriteOff, note: String::new(), sp: None, msisdn: None };
     issue(&site, "cai", Command::Adjust(command::Adjust { decisions: vec![decision] })).await;
     let application = "L20260101120000000-44-00001".parse().unwrap();
     let admit = command::DecideAdmission { application, decision: AdmissionDecision::Admit(RiskGrade::B) };

@@ -238,9 +238,10 @@ pub fn consequence(resolution: Resolution, lang: Lang) -> &'static str {
             "通过原支付渠道退还用户，并短信通知。",
             "Refunds through the original channel and notifies the subscriber by SMS.",
         ),
-        Resolution::CreditWallet => {
-            ("原渠道拒绝退款时使用，须复核。", "Use when the original channel declined the refund. Requires approval.")
-        }
+        Resolution::CreditWallet => (
+            "原渠道拒绝退款或撤回入账时使用，须复核。",
+            "Use when the original channel declined the refund or withdrew the credit. Requires approval.",
+        ),
         Resolution::Claim => (
             "暂不入账，待对方在后续对账文件中补记后平账。",
             "Posts nothing. Stays open until it appears in a later file.",
@@ -249,8 +250,8 @@ pub fn consequence(resolution: Resolution, lang: Lang) -> &'static str {
             ("在商户下次结算中收付，须复核。", "Included in the merchant's next settlement. Requires approval.")
         }
         Resolution::ChargeWallet => (
-            "以可用余额为限扣回被退单的充值，或退还已扣回的款项，须复核。",
-            "Recovers the top-up, up to the available balance, or returns what was recovered. Requires approval.",
+            "以可用余额为限扣回被退单的充值或数据恢复时丢失的提现，或退还已扣回的款项，须复核。",
+            "Recovers the top-up or the lost withdrawal, up to the available balance, or returns what was recovered. Requires approval.",
         ),
         Resolution::ChargePayer => (
             "在付费账户的下期账单中补收或抵减，须复核，入账后不可冲销。",

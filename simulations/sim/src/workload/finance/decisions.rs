@@ -35,7 +35,7 @@ impl FinanceWorkload {
                 if class == Class::Chargeback { Resolution::Claim } else { Resolution::ChargeSp },
                 Resolution::Claim,
             ]);
-            let decisions = vec![Decision { difference, resolution, note: "looked at".to_owned(), sp }];
+            let decisions = vec![Decision { difference, resolution, note: "looked at".to_owned(), sp, msisdn: None }];
             let requested = self.propose_as(MAKER, &key, Command::Adjust(Adjust { decisions })).await;
             let Some(Outcome::Adjustment(adjustment)) = requested else { continue };
             self.check(&key, &random, |state| Some(state.adjustment(adjustment)?.approval)).await;

@@ -53,7 +53,7 @@ async fn decide_chargeback(client: &Client, state: &State, row: &Difference, is_
     } else {
         return Ok(());
     };
-    let decisions = vec![Decision { difference: row.id, resolution, note: note.to_owned(), sp: None }];
+    let decisions = vec![Decision { difference: row.id, resolution, note: note.to_owned(), sp: None, msisdn: None }];
     if let Outcome::Adjustment(id) = client.execute(Command::Adjust(Adjust { decisions })).await? {
         let state = client.idle_state().await?;
         if let Some(approval) = state.adjustment(id).and_then(|adjustment| adjustment.approval) {

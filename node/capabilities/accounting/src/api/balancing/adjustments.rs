@@ -14,7 +14,7 @@ use mpss_domain::{AdjustmentId, Command, Outcome, Refusal, Reply};
 use mpss_http::validation::{field, text};
 use mpss_http::{Problem, response};
 use mpss_values as values;
-use mpss_values::{DifferenceId, Input, SpId, Timestamp};
+use mpss_values::{DifferenceId, Input, PhoneNumber, SpId, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -44,6 +44,8 @@ struct AdjustRequest {
     note: Option<String>,
     /// The SP to charge for a difference that names no SP.
     sp_id: Option<Input<SpId>>,
+    /// The subscriber whose wallet `charge_wallet` debits for a withdrawal that a restore has lost.
+    msisdn: Option<Input<PhoneNumber>>,
 }
 
 fn summary(row: &Adjustment, status: AdjustmentStatus) -> AdjustmentSummary {
@@ -149,12 +151,14 @@ async fn create(State(api): State<ApiState>, call: ApiRequest) -> HandlerResult 
     let resolution = field::parse("resolution", &request.resolution)?;
     let note = note(request.note.as_deref())?;
     let sp = field::optional("sp_id", &request.sp_id)?;
+    let msisdn = field::optional("msisdn", &request.msisdn)?;
     let decision = |id| {
         Ok(Decision {
             difference: field::parse::<DifferenceId>("difference_ids", id)?,
             resolution,
             note: note.clone(),
             sp,
+            msisdn,
         })
     };
     let decisions = request.difference_ids.iter().map(decision).collect::<Result<_, Problem>>()?;

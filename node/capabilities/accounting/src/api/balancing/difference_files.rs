@@ -71,6 +71,7 @@ fn read(content_type: &str, bytes: &[u8]) -> Result<(Vec<Line>, usize), Problem>
             resolution: field::parse_as::<values::Resolution>("resolution", resolution)?,
             note: adjustments::note(Some(note))?,
             sp: (!sp.is_empty()).then(|| field::id("sp_id", sp)).transpose()?,
+            msisdn: None,
         }))
     };
     let lines: Vec<_> = rows.into_iter().filter_map(|(at, row)| Some((at, row.and_then(parse).transpose()?))).collect();
