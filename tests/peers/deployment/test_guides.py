@@ -35,11 +35,10 @@ ON_A_PROVINCE = [
 ]
 ON_ONE_MACHINE = ["docs/operator/access.md", "docs/reference/interfaces/smsc.md"]
 RUN_BY = {
-    "deploy/README.md#run-the-tools-without-a-compiler": "test_release.py",
     "deploy/README.md#sign-a-release": "test_release.py",
-    "deploy/README.md#verify-the-artifacts": "test_release.py",
     "docs/finance/statistics.md#sql-and-parquet-with-duckdb": "../test_sql.py",
     "docs/merchant/merchant.md": "../test_merchant_clients.py",
+    "docs/operator/artifacts.md": "test_release.py",
     "docs/operator/containers.md#a-nation-in-containers": "test_compose.py",
     "docs/operator/containers.md#kubernetes": "test_helm.py",
     "docs/operator/install.md": "test_production_guide.py",

@@ -1,4 +1,4 @@
-"""The commands of deploy/README.md and of the release workflow sign and verify the artifacts, and run the tools."""
+"""The commands of the guides and of the release workflow sign and verify the artifacts, and run the tools."""
 
 import os
 import re
@@ -18,8 +18,8 @@ from support.processes import run
 pytestmark = pytest.mark.deployment
 
 SIGN = "deploy/README.md#sign-a-release"
-VERIFY = "deploy/README.md#verify-the-artifacts"
-TOOLS = "deploy/README.md#run-the-tools-without-a-compiler"
+VERIFY = "docs/operator/artifacts.md#verify-the-artifacts"
+TOOLS = "docs/operator/artifacts.md#run-the-tools-without-a-compiler"
 # Debian's user without privileges.
 USER = 65534
 
@@ -93,7 +93,7 @@ def test_verified_tools_run_the_demo_and_the_simulator_without_root_or_repositor
 
 
 def test_binaries_need_no_newer_glibc_than_documented(tools, dist):
-    documented = re.search(r"glibc 2\.(\d+)", transcript.read("deploy/README.md"))[1]
+    documented = re.search(r"glibc 2\.(\d+)", transcript.read("docs/operator/artifacts.md"))[1]
     (server,) = dist.glob("mpss-[0-9]*.tar.gz")
     for archive in (tools, server):
         run("tar", "--extract", "--file", archive)
