@@ -33,6 +33,8 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(20);
 const ISAG_TIMEOUT: Duration = Duration::from_secs(90);
 /// Timeout of the first request to each URL.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time after which a node's machine counts as lost if it acknowledges nothing.
+const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// The one-time codes to try: an earlier run may have used two. Five failures lock the user.
 const SIGN_IN_ATTEMPTS: usize = 3;
 
@@ -366,7 +368,7 @@ impl Link {
             session.map(tokio::sync::Mutex::new)
         };
         Ok(Self {
-            sockets: sockets_of(builder(), Box::new(|_| {})),
+            sockets: sockets_of(with_silence_limit(builder()), Box::new(|_| {})),
             turn: AtomicUsize::new(0),
             channel_token: token("channel_token", province.channel_token.as_ref())?,
             agent_token: token("agent_token", province.agent_token.as_ref())?,
@@ -377,6 +379,16 @@ impl Link {
     fn url<'a>(&self, urls: &'a [String]) -> &'a str {
         &urls[self.turn.load(Ordering::Relaxed) % urls.len()]
     }
+}
+
+/// Makes a request to a lost machine fail soon. Such a machine does not close its connections, so two attempts could
+/// otherwise use up the time of a step.
+fn with_silence_limit(builder: reqwest::ClientBuilder) -> reqwest::ClientBuilder {
+    let probe = Duration::from_secs(1);
+    let builder = builder.connect_timeout(SILENCE_MAX).tcp_keepalive(probe).tcp_keepalive_interval(probe);
+    #[cfg(target_os = "linux")]
+    let builder = builder.tcp_user_timeout(SILENCE_MAX);
+    builder
 }
 
 impl Session {
