@@ -26,7 +26,7 @@ from support.production import CA, STAFF_PASSWORD, cli_ok, dotted
 from support.secure_demo import PASSWORD, ListenerClient, PageClient, cli, code_of
 from support.tls_nation import HTTP_SETTINGS, ROOT_OPTIONS, SETTINGS
 
-pytestmark = [pytest.mark.deployment, pytest.mark.test_clock]
+pytestmark = [pytest.mark.deployment, pytest.mark.test_build]
 
 SOLD_ON, LOST_ON = "2026-11-23", "2026-11-24"
 USERS = {"an": "security,reviewer", "bao": "security", "mei": "operator,reviewer", "fang": "finance", "lan": "finance"}

@@ -243,7 +243,7 @@ def test_commands_for_one_machine_work_as_printed(guide, path, workdir):
 
 
 @pytest.mark.deployment
-@pytest.mark.parametrize("guide", [*ON_A_PROVINCE[:-1], pytest.param(ON_A_PROVINCE[-1], marks=pytest.mark.test_clock)])
+@pytest.mark.parametrize("guide", [*ON_A_PROVINCE[:-1], pytest.param(ON_A_PROVINCE[-1], marks=pytest.mark.test_build)])
 def test_commands_for_a_province_work_as_printed(guide, reader):
     for step in steps_of(guide):
         try:

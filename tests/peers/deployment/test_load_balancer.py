@@ -15,7 +15,7 @@ from deployment.proxies import BACKENDS, HAPROXY_ADDRESS, LoadBalancer
 from support.checks import TIMEOUT, expect, until
 from support.secure_demo import cli
 
-pytestmark = pytest.mark.deployment
+pytestmark = [pytest.mark.deployment, pytest.mark.test_build]
 
 PER_SECOND, SUBSCRIBERS, NEW_STATE_VERSION = 200, 200, 2
 # The number of purchases between two steps.
