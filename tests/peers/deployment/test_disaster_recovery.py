@@ -168,8 +168,8 @@ class Province:
         self.request_ok("mei", f"POST /v1/products/{self.product}/publish")
         self.app, counter = self.channel("app"), self.channel("counter --daily-limit 1000.00")
         opening = {"msisdn": SUBSCRIBERS[self.code], "kind": "virtual", "payment_password": PASSWORD}
-        self.account = self.public.request_ok("POST /v1/accounts", self.app, opening)["account_id"]
-        self.public.request_ok(f"POST /v1/accounts/{self.account}/top-ups", counter, {"method": "cash", "amount": "100.00"})
+        account = self.public.request_ok("POST /v1/accounts", self.app, opening)["account_id"]
+        self.public.request_ok(f"POST /v1/accounts/{account}/top-ups", counter, {"method": "cash", "amount": "100.00"})
 
     def sell_to(self, home):
         """Sells to the subscriber of the province `home`, and returns the id of the delivered order."""
@@ -259,14 +259,17 @@ def recover_lost_withdrawal(province, pages):
     Path("bank.csv").write_text(f"{FILE_HEADER}\n1,credit,900,b2,{line}\n2,total,bank,,{line}\n")
     province.run(f"finance recon bank.csv --url {province.operator.url}", **province.user("fang"))
     (difference,) = province.request_ok("fang", "GET /v1/differences?counterparty=bank")["differences"]
-    balance = lambda: Decimal(province.request_ok("mei", f"GET /v1/accounts/{province.account}")["balance"])
-    before, page, number = balance(), f"/finance/differences/{difference['difference_id']}", SUBSCRIBERS[province.code]
+    ledger = lambda: province.request_ok("fang", "GET /v1/trial-balance")["accounts"]
+    debited = lambda: next(Decimal(row["debit"]) for row in ledger() if row["name"] == "wallets")
+    before = debited()
+    page = f"/finance/differences/{difference['difference_id']}"
+    number = SUBSCRIBERS[province.code]
     form = pages.go(page).body
     expect("the form offers the wallet, and asks for the number", ['value="charge_wallet"' in form, 'name="msisdn"' in form], [True, True])
     adjustment = pages.go(page, resolution="charge_wallet", msisdn=number, note="confirmed with the bank").body
     expect("the adjustment shows the checker whose wallet it debits", f"{number[:3]}****{number[-4:]}" in adjustment, True)
     province.approve("lan", re.search(r"M\d{17}-\d\d-\d+", adjustment)[0])
-    expect("the amount recovered from the wallet", before - balance(), 20)
+    expect("the amount recovered from the wallet", debited() - before, 20)
 
 
 def test_province_restored_onto_new_machines_pays_and_bills_nothing_twice(nation, billing):
