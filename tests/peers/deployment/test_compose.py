@@ -204,6 +204,8 @@ def test_second_up_and_restart_change_nothing(project, started):
     before = accounts()
     expect("the users after a second up", project.up(), started[0])
     project.run(RESTART)
+    # This has started `seed` again. `up` would attach to that container, and lose it when Podman recreates it.
+    expect("the exit code of seed after a restart", project.run(f"podman wait {project.container('seed')}"), "0")
     expect("the users after a restart", project.up(), started[0])
     expect("the books of the home province", accounts(), before)
     assert "PASSED: 1 of 1 flows passed" in project.run(f"{ACCEPT} --flow 6.3.3")
