@@ -150,8 +150,8 @@ fn of_links(context: &Context, state: &State) -> Vec<GoLiveItem> {
         )),
         (is_province && !is_detached && !state.follows_platform()).then(|| item(
             "nation",
-            "尚未收到全国平台下发的数据，没有全国性商品和全国黑名单。请执行 `mpss ca join`。",
-            "The national platform has sent nothing, so its products and blocklist are missing. Run `mpss ca join`.",
+            "尚未收到全国平台下发的数据，没有全国性商品和全国黑名单。执行 `mpss ca join` 后，请配置 `nation.directory` 和 `provinces.00`，再用 `mpss node check-nation` 检查。",
+            "The national platform has sent nothing, so its products and blocklist are missing. After `mpss ca join`, set nation.directory and provinces.00, and run `mpss node check-nation`.",
         )),
     ];
     items.into_iter().flatten().collect()
