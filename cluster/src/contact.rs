@@ -42,6 +42,18 @@ impl Contact {
     }
 }
 
+/// Whether a replica can respond to requests in time.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Readiness {
+    /// It can.
+    Ready,
+    /// It has not applied the committed entries, so its reads and the responses to its writes would time out.
+    CatchingUp,
+    /// No leader has had a response from a quorum in time.
+    #[default]
+    NoQuorum,
+}
+
 /// Timestamps of contact with the leader, in monotonic ms; zero means never.
 #[derive(Debug, Default)]
 pub(crate) struct LeaderContact {

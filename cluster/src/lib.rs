@@ -66,7 +66,7 @@ mod golden;
 pub mod fuzz;
 
 pub use apply_observer::{AppliedEntry, ApplyObserver};
-pub use contact::Contact;
+pub use contact::{Contact, Readiness};
 pub use disk_space::DiskSpace;
 pub use errors::{MembershipError, ProposeError, ReadError, StartError};
 pub use fatal::alarm_for;

@@ -18,7 +18,7 @@ use crate::backup::{self, BackupOptions};
 use crate::blobs::BlobStore;
 use crate::blobs::dir::BlobDir;
 use crate::cold::ColdReader;
-use crate::contact::{LeaderContact, StepDown};
+use crate::contact::{LeaderContact, Readiness, StepDown};
 use crate::digests::DigestVote;
 use crate::disk_space::{BLOB_RESERVES, DiskGuard};
 use crate::errors::StartError;
@@ -74,8 +74,8 @@ pub(crate) struct ReplicaTasks {
     pub(crate) queue: Arc<Queue>,
     pub(crate) disk_guard: Arc<DiskGuard>,
     pub(crate) sync_times: Arc<SyncTimes>,
-    /// Monotonic time until which the last result of [`crate::Replica::is_quorum_confirmed`] is valid, and that result.
-    pub(crate) quorum_check: tokio::sync::Mutex<(Duration, bool)>,
+    /// Monotonic time until which the last result of [`crate::Replica::readiness`] is valid, and that result.
+    pub(crate) last_readiness: tokio::sync::Mutex<(Duration, Readiness)>,
     pub(crate) read_rounds: ReadRounds,
     pub(crate) conditions: Conditions,
     pub(crate) backup_progress: Arc<Mutex<BackupProgress>>,
@@ -265,7 +265,7 @@ impl ReplicaTasks {
             queue,
             disk_guard,
             sync_times,
-            quorum_check: tokio::sync::Mutex::default(),
+            last_readiness: tokio::sync::Mutex::default(),
             read_rounds: ReadRounds::default(),
             conditions: Conditions::default(),
             backup_progress: Arc::default(),

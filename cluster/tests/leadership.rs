@@ -3,10 +3,11 @@
 use std::assert_matches;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use crate::support::memory_group::MemoryGroup;
+use crate::support::memory_group::{MemoryGroup, address};
 use crate::support::{self, TcpGroup, admit, propose, until, within};
-use mpss_cluster::{MembershipError, Role};
+use mpss_cluster::{MembershipError, Readiness, Role};
 use mpss_domain::{Command, CommandEnvelope, CredentialVersion, Msisdn, Origin, Outcome, SpId, command};
 use mpss_runtime::memory::Crash;
 use parking_lot::Mutex;
@@ -65,7 +66,7 @@ async fn acknowledged_writes_survive_killing_all_replicas() {
         .collect();
     within("enough acknowledgements", async {
         while acknowledged.lock().len() < 500 {
-            tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+            tokio::time::sleep(Duration::from_millis(1)).await;
         }
     })
     .await;
@@ -141,7 +142,7 @@ async fn leadership_is_transferred_on_request() {
 async fn partitioned_leader_confirms_no_stale_read_and_majority_continues() {
     let group = MemoryGroup::start_tuned(3, |options| {
         support::quick(options);
-        options.propose_timeout = std::time::Duration::from_millis(1_500);
+        options.propose_timeout = Duration::from_millis(1_500);
     })
     .await;
     let old = group.leader().await;
@@ -221,6 +222,29 @@ async fn raft_core_panic_is_fatal() {
     assert_eq!(stopped.leader, None, "a stopped replica does not lead");
     let reason = group.nodes[&leader].fatal.lock().clone().expect("it said why before it stopped");
     assert!(reason.contains("replication"), "{reason}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn follower_that_lacks_committed_entries_is_not_ready_until_it_has_applied_them() {
+    let group = MemoryGroup::start_tuned(3, |options| {
+        support::quick(options);
+        // The follower keeps its leader while it gets no entries.
+        options.election_min = Duration::from_secs(5);
+        options.election_max = Duration::from_secs(6);
+    })
+    .await;
+    let leader = group.leader().await;
+    let follower = leader % 3 + 1;
+    let before = propose(group.replica(leader), admit("before")).await.index;
+    until(group.replica(follower), "the follower", |status| status.applied >= before).await;
+    group.network.cut_one_way(&address(leader), &address(follower));
+    propose(group.replica(leader), admit("missing")).await;
+    assert_eq!(group.replica(follower).readiness().await, Readiness::CatchingUp);
+    assert_eq!(group.replica(leader).readiness().await, Readiness::Ready);
+    group.cut(follower, false);
+    // The last result is reused for a moment.
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_eq!(group.replica(follower).readiness().await, Readiness::Ready);
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use mpss_cluster::ReplicaOptions;
+use mpss_cluster::{Readiness, ReplicaOptions};
 use mpss_runtime::memory::Crash;
 use tracing::subscriber::NoSubscriber;
 
@@ -24,7 +24,7 @@ async fn group_on_slow_links_serves_and_replaces_its_leader() {
         // In an idle group, only heartbeats renew the lease.
         group.replica(1).clock().sleep(Duration::from_secs(20)).await;
         for node in 1..=3 {
-            assert!(group.replica(node).is_quorum_confirmed().await, "{round_trip_ms} ms");
+            assert_eq!(group.replica(node).readiness().await, Readiness::Ready, "{round_trip_ms} ms");
             group.replica(node).propose(tick()).await.expect("commits");
         }
         let old = group.leader().await;
@@ -64,7 +64,7 @@ async fn quorum_is_not_confirmed_while_responses_are_too_late() {
     propose(group.replica(1), tick()).await;
     group.network.set_round_trip(Duration::from_secs(4));
     for node in 1..=3 {
-        assert!(!group.replica(node).is_quorum_confirmed().await);
+        assert_eq!(group.replica(node).readiness().await, Readiness::NoQuorum);
     }
     group.network.set_round_trip(Duration::ZERO);
     propose(group.replica(1), admit("resumed")).await;

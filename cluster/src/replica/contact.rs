@@ -8,7 +8,7 @@ use mpss_runtime::Clock;
 use openraft::async_runtime::WatchReceiver;
 
 use super::{RETRY_BACKOFF, Replica};
-use crate::contact::{Contact, quorum_silent, silent_since};
+use crate::contact::{Contact, Readiness, quorum_silent, silent_since};
 use crate::replica_status::Role;
 
 /// Number of election timeouts of silence after which a replica counts as unreachable. A dead leader is replaced within
@@ -16,32 +16,33 @@ use crate::replica_status::Role;
 const CONTACT_TIMEOUT_ELECTIONS: u32 = 3;
 /// Lower limit of that timeout.
 const CONTACT_TIMEOUT_MIN: Duration = Duration::from_millis(2_400);
-/// Timeout of [`Replica::is_quorum_confirmed`] on fast links; the next constant is the time for which its result is reused.
-const QUORUM_CHECK_TIMEOUT: Duration = Duration::from_secs(1);
-const QUORUM_CHECK_LIFETIME: Duration = Duration::from_millis(100);
+/// Timeout of [`Replica::readiness`] on fast links; the next constant is the time for which its result is reused.
+const READINESS_TIMEOUT: Duration = Duration::from_secs(1);
+const READINESS_LIFETIME: Duration = Duration::from_millis(100);
 
 impl Replica {
-    /// Returns `true` if the leader gets a response from a quorum within its lease, which it needs to accept writes.
-    /// Receiving its heartbeats does not prove that. Concurrent callers share one check.
-    pub fn is_quorum_confirmed(&self) -> BoxFuture<'_, bool> {
+    /// Checks that the leader gets a response from a quorum within its lease, and that this replica has applied what
+    /// was committed by then. Receiving heartbeats proves neither. Concurrent callers share one check.
+    pub fn readiness(&self) -> BoxFuture<'_, Readiness> {
         Box::pin(async move {
             let inner = &self.inner;
             let called_at = inner.clock.monotonic();
-            let mut last = inner.quorum_check.lock().await;
-            let (valid_until, was_confirmed) = *last;
+            let mut last = inner.last_readiness.lock().await;
+            let (valid_until, previous) = *last;
             if called_at < valid_until {
-                return was_confirmed;
+                return previous;
             }
-            let deadline = inner.clock.monotonic() + inner.link.raft_clock.request_timeout(QUORUM_CHECK_TIMEOUT);
-            let is_confirmed = loop {
+            let deadline = inner.clock.monotonic() + inner.link.raft_clock.request_timeout(READINESS_TIMEOUT);
+            let readiness = loop {
                 match self.read_index(deadline).await {
-                    Ok(Some(_)) => break true,
+                    Ok(Some(index)) if self.wait_applied(index, deadline).await.is_ok() => break Readiness::Ready,
+                    Ok(Some(_)) => break Readiness::CatchingUp,
                     Ok(None) if inner.clock.monotonic() < deadline => inner.clock.sleep(RETRY_BACKOFF).await,
-                    Ok(None) | Err(_) => break false,
+                    Ok(None) | Err(_) => break Readiness::NoQuorum,
                 }
             };
-            *last = (inner.clock.monotonic() + QUORUM_CHECK_LIFETIME, is_confirmed);
-            is_confirmed
+            *last = (inner.clock.monotonic() + READINESS_LIFETIME, readiness);
+            readiness
         })
     }
 

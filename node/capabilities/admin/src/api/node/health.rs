@@ -9,7 +9,7 @@ use mpss_api::access::{Route, route};
 use mpss_api::api_request::HandlerResult;
 use mpss_api::api_state::ApiState;
 use mpss_client::HealthResponse;
-use mpss_cluster::Role;
+use mpss_cluster::{Readiness, Role};
 use mpss_http::{ErrorCode, Problem, response};
 use mpss_values::HealthStatus;
 
@@ -45,8 +45,8 @@ pub(crate) async fn live(State(api): State<ApiState>) -> HandlerResult {
 
 /// Readiness check.
 ///
-/// Returns 200 if the province has a leader in contact with a quorum, this node is in contact with the leader and not
-/// draining, there is disk space for writes, and a number plan is active.
+/// Returns 200 if the province has a leader in contact with a quorum, this node is in contact with the leader, up to
+/// date and not draining, there is disk space for writes, and a number plan is active.
 #[utoipa::path(
     get, path = "/readyz", tag = "operation", operation_id = "ready",
     responses((status = 200, description = "The node is ready", body = HealthResponse)),
@@ -88,10 +88,15 @@ pub(crate) async fn ready(State(api): State<ApiState>) -> HandlerResult {
     {
         return not_ready("the built-in users do not exist yet");
     }
-    if !api.context.replica.is_quorum_confirmed().await {
-        return not_ready("the leader has no timely contact with a quorum: check the network and the disks");
+    match api.context.replica.readiness().await {
+        Readiness::Ready => Ok(response::found(&HealthResponse { status: HealthStatus::Ready, role: role_of(role) })),
+        Readiness::CatchingUp => {
+            not_ready("this node is catching up with the log: if that does not end, check its disk")
+        }
+        Readiness::NoQuorum => {
+            not_ready("the leader has no timely contact with a quorum: check the network and the disks")
+        }
     }
-    Ok(response::found(&HealthResponse { status: HealthStatus::Ready, role: role_of(role) }))
 }
 
 /// Weight for a load balancer.
