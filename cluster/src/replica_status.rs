@@ -49,6 +49,15 @@ pub struct ReplicaStatus {
 }
 
 impl ReplicaStatus {
+    /// Number of committed entries that a replica may lack and still count as up to date.
+    pub const LAG_MAX: u64 = 1_000;
+
+    /// Returns the number of committed entries that replica `node` lacks, or `None` except on the leader.
+    #[must_use]
+    pub fn lag_of(&self, node: u64) -> Option<u64> {
+        self.replicated.get(&node).map(|index| self.committed.saturating_sub(*index))
+    }
+
     /// Returns the addresses of voter or learner `node`.
     #[must_use]
     pub fn member(&self, node: u64) -> Option<&Member> {

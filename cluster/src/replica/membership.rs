@@ -16,7 +16,7 @@ use crate::errors::MembershipError;
 use crate::member::Member;
 use crate::network::link::LinkError;
 use crate::network::wire::Kind;
-use crate::replica_status::Role;
+use crate::replica_status::{ReplicaStatus, Role};
 use crate::types::Types;
 use crate::versions;
 
@@ -24,8 +24,6 @@ use crate::versions;
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Timeout for a replica to respond before a change that depends on it.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// Number of committed entries that such a replica may lack.
-const LAG_MAX: u64 = 1_000;
 
 /// The reason why the group cannot depend on a replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -194,9 +192,8 @@ impl Replica {
         if inner.transfers.to(node).is_some() {
             return Some(Impairment::ReceivingSnapshot);
         }
-        let status = inner.status.borrow();
-        let lag = status.committed.saturating_sub(*status.replicated.get(&node)?);
-        (lag > LAG_MAX).then_some(Impairment::Behind(lag))
+        let lag = inner.status.borrow().lag_of(node)?;
+        (lag > ReplicaStatus::LAG_MAX).then_some(Impairment::Behind(lag))
     }
 
     /// Removes a learner, or does nothing if `node` is not a member. Leader only.

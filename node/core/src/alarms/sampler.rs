@@ -241,7 +241,7 @@ impl Sampler {
                 is_reachable,
                 is_silent,
                 since_ms: unchanged.map_or(now_ms.saturating_sub(ms(silence)), |old| old.since_ms),
-                lag_entries: replicated.map(|index| status.committed.saturating_sub(index)),
+                lag_entries: status.lag_of(*node),
                 lag_ms: replicated.map(|index| ms(self.commits.lag(now, index))),
                 newest_state_version: versions.supported.get(node).map(|range| range.newest.0),
             }

@@ -36,8 +36,6 @@ pub(crate) fn routes() -> Vec<Route> {
     ]
 }
 
-/// The number of log entries that a replica may lag and still count as up to date.
-const LAG_MAX: u64 = 1_000;
 /// The maximum number of voters.
 const VOTERS_MAX: usize = 9;
 /// The maximum length of an address.
@@ -143,7 +141,7 @@ fn describe_replica(
         lag,
         health: match lag {
             _ if contact.is_connected(node) == Some(false) => ReplicaCondition::Unreachable,
-            Some(lag) if lag <= LAG_MAX => ReplicaCondition::UpToDate,
+            Some(lag) if lag <= ReplicaStatus::LAG_MAX => ReplicaCondition::UpToDate,
             Some(_) => ReplicaCondition::Behind,
             None => ReplicaCondition::Unknown,
         },
