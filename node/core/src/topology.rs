@@ -57,6 +57,18 @@ fn is_draining(health: Option<&mpss_alarms::NodeHealth>) -> bool {
     health.is_some_and(|health| health.draining_since_ms.is_some())
 }
 
+/// Returns the number of voters that have responded, are not draining, and are up to date according to the leader.
+fn serving_voters(members: &[Member]) -> usize {
+    let responding = || members.iter().filter(|member| member.has_responded);
+    let is_behind = |node| {
+        let mut reported = responding().flat_map(|member| &member.health).flat_map(|health| &health.replicas);
+        reported.any(|replica| replica.node == node && replica.lag_entries > Some(ReplicaStatus::LAG_MAX))
+    };
+    responding()
+        .filter(|member| member.votes && !is_draining(member.health.as_ref()) && !is_behind(member.node))
+        .count()
+}
+
 fn is_leader(context: &Context) -> bool {
     context.replica.watch().borrow().role == Role::Leader
 }
@@ -64,8 +76,8 @@ fn is_leader(context: &Context) -> bool {
 /// Drains this node, and hands over its leadership.
 ///
 /// # Errors
-/// [`MembershipError::Refused`] if the other voters that are up and not draining are no majority, so that this node
-/// could not be stopped; any error of [`hand_over`]. The node then drains only if it did before.
+/// [`MembershipError::Refused`] if the other voters that are up to date and not draining are no majority, so that this
+/// node could not be stopped; any error of [`hand_over`]. The node then drains only if it did before.
 pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
         let _only_attempt = context.drain.lock_attempt().await;
@@ -74,7 +86,7 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
         let _attempt = DrainAttempt(&context.drain);
         let members = members(context).await;
         let voters = || members.iter().filter(|member| member.votes);
-        let serving = voters().filter(|voter| voter.has_responded && !is_draining(voter.health.as_ref())).count();
+        let serving = serving_voters(&members);
         let all = voters().count();
         if all < 3 && voters().any(|voter| voter.node == context.number) {
             return Err(MembershipError::Refused(
@@ -85,7 +97,8 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
         }
         if serving * 2 <= all {
             return Err(MembershipError::Refused(format!(
-                "only {serving} of {all} voters would be up and not draining: start or undrain another one first"
+                "only {serving} of {all} voters would be up to date and not draining: start or undrain another one, \
+                 and run `mpss status --wait`"
             )));
         }
         hand_over(context).await.or_else(|error| if is_leader(context) { Err(error) } else { Ok(()) })?;
@@ -249,11 +262,31 @@ async fn audit(context: &Context, action: String, actor: String, about: Vec<Stri
 
 #[cfg(test)]
 mod tests {
+    use mpss_alarms::{NodeHealth, ReplicaHealth};
     use mpss_domain::LogTime;
     use mpss_domain::ProvinceId;
     use mpss_domain::directory::Disconnection;
 
     use super::*;
+
+    #[test]
+    fn voter_that_the_leader_reports_as_behind_is_not_serving() {
+        let member = |node, replicas| Member {
+            node,
+            raft_address: String::new(),
+            votes: true,
+            has_responded: true,
+            health: Some(NodeHealth { replicas, ..NodeHealth::default() }),
+        };
+        for (lag, expected) in [(ReplicaStatus::LAG_MAX, 3), (ReplicaStatus::LAG_MAX + 1, 2)] {
+            let third = ReplicaHealth { node: 3, lag_entries: Some(lag), ..ReplicaHealth::default() };
+            let mut members = [member(1, vec![third]), member(2, Vec::new()), member(3, Vec::new())];
+            assert_eq!(serving_voters(&members), expected, "{lag}");
+            // The last report of a leader that has died is out of date.
+            members[0].has_responded = false;
+            assert_eq!(serving_voters(&members), 2, "{lag}");
+        }
+    }
 
     #[test]
     fn audit_record_of_a_directory_names_only_what_changes() {
