@@ -17,6 +17,8 @@ use crate::command_line::Failure;
 
 /// Backoff before a retry that ignores `Retry-After`.
 const RETRY_DELAY: Duration = Duration::from_millis(5);
+/// The HTTP statuses after which a request is repeated.
+const RETRIED: [u16; 3] = [429, 503, 504];
 /// Timeout of a single attempt.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(120);
 /// Timeout for all attempts of a purchase, after which its outcome is unknown.
@@ -262,7 +264,7 @@ impl Run<'_> {
                 self.record(sent);
             }
             match outcome {
-                Ok(Ok((status @ (429 | 503 | 504), retry_after, body))) => {
+                Ok(Ok((status, retry_after, body))) if RETRIED.contains(&status) => {
                     self.error(problem_name(status, &body));
                     pause = retry_after.filter(|_| backs_off).unwrap_or(pause);
                 }
@@ -302,24 +304,42 @@ fn problem_name(status: u16, problem: &str) -> String {
     format!("{status}_{}", code_of(problem).unwrap_or("unexpected"))
 }
 
-/// Reads every order with one connection per endpoint, and returns the number that are missing or not paid.
-pub(super) async fn missing(endpoints: &[Endpoint], orders: &[[u8; ID_BYTES]]) -> std::io::Result<u64> {
+/// Reads every order with one connection per endpoint, and returns those that are not shown as paid, each with the name
+/// of its response.
+pub(super) async fn unconfirmed(
+    endpoints: &[Endpoint],
+    orders: &[[u8; ID_BYTES]],
+) -> std::io::Result<Vec<([u8; ID_BYTES], String)>> {
     let share = orders.len().div_ceil(endpoints.len()).max(1);
     let lookups = orders.chunks(share).zip(endpoints).map(|(orders, endpoint)| async move {
         let mut connection = Connection::open(endpoint).await?;
-        let mut missing = 0;
+        let mut unconfirmed = Vec::new();
         for order in orders {
             let request = endpoint.get(&format!("/v1/orders/{}", String::from_utf8_lossy(order)));
-            let response = connection.send(request.as_bytes()).await?;
-            let is_there = response.status == 200
-                && orders_of(response.body).next().as_ref() == Some(order)
-                && is_paid(response.body);
-            missing += u64::from(!is_there);
+            let abandon = Instant::now() + ATTEMPTS_MAX;
+            let found = loop {
+                let response = connection.send(request.as_bytes()).await?;
+                if !RETRIED.contains(&response.status) || Instant::now() >= abandon {
+                    break check_order(order, response.status, response.body);
+                }
+                tokio::time::sleep(response.retry_after.unwrap_or(RETRY_DELAY)).await;
+            };
+            unconfirmed.extend(found.err().map(|name| (*order, name)));
         }
-        Ok::<u64, std::io::Error>(missing)
+        Ok::<_, std::io::Error>(unconfirmed)
     });
-    let counts = futures::future::try_join_all(lookups).await?;
-    Ok(counts.into_iter().sum())
+    Ok(futures::future::try_join_all(lookups).await?.concat())
+}
+
+/// Checks that a response shows `order` as paid.
+///
+/// # Errors
+/// The name of any other response.
+fn check_order(order: &[u8; ID_BYTES], status: u16, body: &str) -> Result<(), String> {
+    if status != 200 || orders_of(body).next().as_ref() != Some(order) {
+        return Err(problem_name(status, body));
+    }
+    if is_paid(body) { Ok(()) } else { Err(format!("order_{}", status_of(body))) }
 }
 
 fn status_of(order: &str) -> &str {

@@ -43,18 +43,19 @@ impl AcknowledgedPurchases {
         self.purchases
     }
 
-    /// Returns the number of acknowledged orders that their groups do not show as paid.
-    async fn missing(&self, province: &Province) -> std::io::Result<u64> {
-        let mut found = 0;
+    /// Returns the acknowledged orders that their groups do not show as paid, each with the name of its response.
+    async fn unconfirmed(&self, province: &Province) -> std::io::Result<Vec<([u8; ID_BYTES], String)>> {
+        let mut unconfirmed = Vec::new();
+        let mut unread = self.orders.clone();
         for group in province.groups() {
             let issuer = format!("-{}-", group.id);
-            let is_own = |id: &[u8; ID_BYTES]| String::from_utf8_lossy(id).contains(&issuer);
-            let orders: Vec<_> = self.orders.iter().copied().filter(is_own).collect();
+            let orders: Vec<_> = unread.extract_if(.., |id| String::from_utf8_lossy(id).contains(&issuer)).collect();
             let endpoints: Vec<_> =
                 group.nodes.iter().cycle().take(READERS).map(|node| group.as_auditor(node)).collect();
-            found += orders.len() as u64 - http_load::missing(&endpoints, &orders).await?;
+            unconfirmed.extend(http_load::unconfirmed(&endpoints, &orders).await?);
         }
-        Ok(self.orders.len() as u64 - found)
+        unconfirmed.extend(unread.into_iter().map(|order| (order, "unknown_issuer".to_owned())));
+        Ok(unconfirmed)
     }
 
     /// Reads all orders and the trial balance, and compares them with the acknowledged purchases.
@@ -64,14 +65,18 @@ impl AcknowledgedPurchases {
         if distinct.len() != self.orders.len() {
             violations.push(format!("{} acknowledged orders have only {} ids", self.orders.len(), distinct.len()));
         }
-        match self.missing(province).await {
-            Ok(0) if self.orders.is_empty() => {}
-            Ok(0) => printer.line(format!(
+        match self.unconfirmed(province).await.as_deref() {
+            Ok([]) if self.orders.is_empty() => {}
+            Ok([]) => printer.line(format!(
                 "  {} orders acknowledged over HTTP were read: none is missing",
                 figure(self.orders.len() as u64)
             )),
-            Ok(missing) => violations
-                .push(format!("{missing} of {} acknowledged orders are missing or not paid", self.orders.len())),
+            Ok(all @ [(order, response), ..]) => violations.push(format!(
+                "{} of {} acknowledged orders are not shown as paid, such as {}: {response}",
+                all.len(),
+                self.orders.len(),
+                String::from_utf8_lossy(order)
+            )),
             Err(error) => violations.push(format!("orders could not be looked up: {error}")),
         }
         let ledgers = Ledgers::settled(&province.cluster, SETTLING_TIMEOUT).await;
