@@ -47,7 +47,7 @@ impl Contact {
 pub enum Readiness {
     /// It can.
     Ready,
-    /// It has not applied the committed entries, so its reads and the responses to its writes would time out.
+    /// It is late with applying the committed entries, or with writing its log.
     CatchingUp,
     /// No leader has had a response from a quorum in time.
     #[default]

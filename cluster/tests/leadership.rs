@@ -248,7 +248,7 @@ async fn follower_that_lacks_committed_entries_is_not_ready_until_it_has_applied
 }
 
 #[tokio::test(start_paused = true)]
-async fn follower_whose_disk_hangs_counts_as_disconnected() {
+async fn follower_whose_disk_hangs_counts_as_disconnected_and_is_not_ready() {
     let group = MemoryGroup::start(3).await;
     let leader = group.leader().await;
     let follower = leader % 3 + 1;
@@ -260,4 +260,5 @@ async fn follower_whose_disk_hangs_counts_as_disconnected() {
     tokio::time::sleep(3 * replica.contact().timeout).await;
     assert_eq!(replica.contact().is_connected(follower), Some(false));
     assert!(replica.contact().has_leader);
+    assert_eq!(group.replica(follower).readiness().await, Readiness::CatchingUp);
 }

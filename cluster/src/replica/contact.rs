@@ -21,8 +21,8 @@ const READINESS_TIMEOUT: Duration = Duration::from_secs(1);
 const READINESS_LIFETIME: Duration = Duration::from_millis(100);
 
 impl Replica {
-    /// Checks that the leader gets a response from a quorum within its lease, and that this replica has applied what
-    /// was committed by then. Receiving heartbeats proves neither. Concurrent callers share one check.
+    /// Checks that the leader gets a response from a quorum within its lease, and that this replica keeps up with
+    /// the log. Receiving heartbeats proves neither. Concurrent callers share one check.
     pub fn readiness(&self) -> BoxFuture<'_, Readiness> {
         Box::pin(async move {
             let inner = &self.inner;
@@ -35,7 +35,7 @@ impl Replica {
             let deadline = inner.clock.monotonic() + inner.link.raft_clock.request_timeout(READINESS_TIMEOUT);
             let readiness = loop {
                 match self.read_index(deadline).await {
-                    Ok(Some(index)) if self.wait_applied(index, deadline).await.is_ok() => break Readiness::Ready,
+                    Ok(Some(index)) if self.keeps_up(index, deadline).await => break Readiness::Ready,
                     Ok(Some(_)) => break Readiness::CatchingUp,
                     Ok(None) if inner.clock.monotonic() < deadline => inner.clock.sleep(RETRY_BACKOFF).await,
                     Ok(None) | Err(_) => break Readiness::NoQuorum,
@@ -44,6 +44,22 @@ impl Replica {
             *last = (inner.clock.monotonic() + READINESS_LIFETIME, readiness);
             readiness
         })
+    }
+
+    /// Returns `true` if, by `deadline`, this replica has applied entry `index` and ended its current write of the log.
+    async fn keeps_up(&self, index: u64, deadline: Duration) -> bool {
+        let inner = &self.inner;
+        // If an overload delays all replicas, a load balancer must still have one to send requests to.
+        let is_leader = inner.status.borrow().role == Role::Leader;
+        if !is_leader && self.wait_applied(index, deadline).await.is_err() {
+            return false;
+        }
+        // A follower applies entries that it has not synced, so only the writer shows that its disk hangs.
+        tokio::select! {
+            biased;
+            () = inner.log.ping() => true,
+            () = inner.clock.sleep_until(deadline) => false,
+        }
     }
 
     /// Waits until the Raft core has processed a message, which needs no other replica. Returns `false` if it has
