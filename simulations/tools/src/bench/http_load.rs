@@ -318,15 +318,19 @@ pub(super) async fn unconfirmed(
             let request = endpoint.get(&format!("/v1/orders/{}", String::from_utf8_lossy(order)));
             let abandon = Instant::now() + ATTEMPTS_MAX;
             let found = loop {
-                let response = connection.send(request.as_bytes()).await?;
-                if !RETRIED.contains(&response.status) || Instant::now() >= abandon {
+                let response = tokio::time::timeout(ATTEMPT_TIMEOUT, connection.send(request.as_bytes())).await??;
+                if !RETRIED.contains(&response.status) {
                     break check_order(order, response.status, response.body);
+                }
+                if Instant::now() >= abandon {
+                    let name = problem_name(response.status, response.body);
+                    return Err(std::io::Error::other(format!("{} keeps responding with {name}", endpoint.address)));
                 }
                 tokio::time::sleep(response.retry_after.unwrap_or(RETRY_DELAY)).await;
             };
             unconfirmed.extend(found.err().map(|name| (*order, name)));
         }
-        Ok::<_, std::io::Error>(unconfirmed)
+        Ok(unconfirmed)
     });
     Ok(futures::future::try_join_all(lookups).await?.concat())
 }
