@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::BoxFuture;
 use mpss_alarms::topology::{Member, Topology, TopologyDisconnection};
 use mpss_cluster::{MembershipError, ReplicaStatus, Role};
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::directory::Directory;
+use mpss_routing::{PeerCall, PeerReply};
 use mpss_runtime::Supervised;
 
 use crate::actors::worker::worker;
@@ -20,6 +22,8 @@ use crate::staff::StaffAuth;
 
 /// Time that a leader waits for its successor.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time that a drain waits for the readiness check of another node, which may itself wait for an earlier one.
+const READINESS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between two looks at the group. Its status changes with every entry, so waiting for changes would cost more.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of changed entries of the directory in one audit record.
@@ -57,16 +61,21 @@ fn is_draining(health: Option<&mpss_alarms::NodeHealth>) -> bool {
     health.is_some_and(|health| health.draining_since_ms.is_some())
 }
 
-/// Returns the number of voters that have responded, are not draining, and are up to date according to the leader.
-fn serving_voters(members: &[Member]) -> usize {
-    let responding = || members.iter().filter(|member| member.has_responded);
-    let is_behind = |node| {
-        let mut reported = responding().flat_map(|member| &member.health).flat_map(|health| &health.replicas);
-        reported.any(|replica| replica.node == node && replica.lag_entries > Some(ReplicaStatus::LAG_MAX))
+/// Asks each other member for `/readyz`, and returns the reason if it is not ready.
+async fn readiness_of_others(context: &Context) -> BTreeMap<u64, Result<(), String>> {
+    let call =
+        PeerCall { method: "GET".to_owned(), path: "/readyz".to_owned(), headers: Vec::new(), body: Bytes::new() };
+    let reason_in = |reply: &PeerReply| {
+        let problem = serde_json::from_slice::<serde_json::Value>(&reply.body).unwrap_or_default();
+        problem["detail"].as_str().map_or_else(|| format!("status {}", reply.status), str::to_owned)
     };
-    responding()
-        .filter(|member| member.votes && !is_draining(member.health.as_ref()) && !is_behind(member.node))
-        .count()
+    let replies = context.call_replicas(&call, READINESS_TIMEOUT).await;
+    let readiness = replies.into_iter().map(|(node, reply)| match reply {
+        Ok(reply) if reply.status == 200 => (node, Ok(())),
+        Ok(reply) => (node, Err(reason_in(&reply))),
+        Err(_) => (node, Err("it does not respond".to_owned())),
+    });
+    readiness.collect()
 }
 
 fn is_leader(context: &Context) -> bool {
@@ -76,29 +85,35 @@ fn is_leader(context: &Context) -> bool {
 /// Drains this node, and hands over its leadership.
 ///
 /// # Errors
-/// [`MembershipError::Refused`] if the other voters that are up to date and not draining are no majority, so that this
-/// node could not be stopped; any error of [`hand_over`]. The node then drains only if it did before.
+/// [`MembershipError::Refused`] if the other voters that are ready are no majority, so that this node could not be
+/// stopped; any error of [`hand_over`]. The node then drains only if it did before.
 pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
         let _only_attempt = context.drain.lock_attempt().await;
         // Begin before the check: of two nodes that are drained at the same time, at least one then sees the other.
         context.drain.begin();
         let _attempt = DrainAttempt(&context.drain);
-        let members = members(context).await;
-        let voters = || members.iter().filter(|member| member.votes);
-        let serving = serving_voters(&members);
-        let all = voters().count();
-        if all < 3 && voters().any(|voter| voter.node == context.number) {
+        let voters = context.replica.watch().borrow().voters.clone();
+        let all = voters.len();
+        if all < 3 && voters.contains_key(&context.number) {
             return Err(MembershipError::Refused(
                 "a group with fewer than 3 voters has no majority without this node: add voters first, or stop the node \
                  without a drain and accept the outage"
                     .to_owned(),
             ));
         }
-        if serving * 2 <= all {
+        // The exchange tells the others of this drain, so that none of them hands its leadership to this node.
+        let (_, mut others) = futures::join!(alarms::exchange(context), readiness_of_others(context));
+        others.retain(|node, _| voters.contains_key(node));
+        let ready = others.values().filter(|readiness| readiness.is_ok()).count();
+        if ready * 2 <= all {
+            let describe = |(node, readiness): (u64, Result<(), String>)| {
+                readiness.err().map(|reason| format!("node {node} is not ({reason})"))
+            };
+            let reasons: Vec<_> = others.into_iter().filter_map(describe).collect();
             return Err(MembershipError::Refused(format!(
-                "only {serving} of {all} voters would be up to date and not draining: start or undrain another one, \
-                 and run `mpss status --wait`"
+                "only {ready} of {all} voters would be ready; {}; repeat this when `mpss status --wait` succeeds",
+                reasons.join("; ")
             )));
         }
         hand_over(context).await.or_else(|error| if is_leader(context) { Err(error) } else { Ok(()) })?;
@@ -262,31 +277,11 @@ async fn audit(context: &Context, action: String, actor: String, about: Vec<Stri
 
 #[cfg(test)]
 mod tests {
-    use mpss_alarms::{NodeHealth, ReplicaHealth};
     use mpss_domain::LogTime;
     use mpss_domain::ProvinceId;
     use mpss_domain::directory::Disconnection;
 
     use super::*;
-
-    #[test]
-    fn voter_that_the_leader_reports_as_behind_is_not_serving() {
-        let member = |node, replicas| Member {
-            node,
-            raft_address: String::new(),
-            votes: true,
-            has_responded: true,
-            health: Some(NodeHealth { replicas, ..NodeHealth::default() }),
-        };
-        for (lag, expected) in [(ReplicaStatus::LAG_MAX, 3), (ReplicaStatus::LAG_MAX + 1, 2)] {
-            let third = ReplicaHealth { node: 3, lag_entries: Some(lag), ..ReplicaHealth::default() };
-            let mut members = [member(1, vec![third]), member(2, Vec::new()), member(3, Vec::new())];
-            assert_eq!(serving_voters(&members), expected, "{lag}");
-            // The last report of a leader that has died is out of date.
-            members[0].has_responded = false;
-            assert_eq!(serving_voters(&members), 2, "{lag}");
-        }
-    }
 
     #[test]
     fn audit_record_of_a_directory_names_only_what_changes() {

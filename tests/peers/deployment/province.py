@@ -90,11 +90,11 @@ class Province:
         return until("a leader", TIMEOUT, lambda: next((number for number, node in self.wait_until_healthy().items() if node["role"] == "leader"), None))
 
     def drain(self, number):
-        """Returns the JSON result. A replica that is late with its report causes a refusal, so that one is retried."""
+        """Returns the JSON result. A replica that is briefly not ready causes a refusal, so that one is retried."""
 
         def attempt():
             code, output, error = cli(self.mpss, f"node drain --json --config {self.config(number)}")
-            if code and "voters would be up" not in error:
+            if code and "voters would be ready" not in error:
                 raise CheckFailed(f"mpss node drain: {error}")
             return code == 0 and json.loads(output)
 

@@ -49,7 +49,7 @@ fn drained_and_stopped_replicas_are_shown_audited_and_logged_once() {
         let (url, catalogue) = (drained.url(), endpoints::catalogue("13300041100"));
         let start = drained.process.log().lines().count();
         let drain = endpoints::set_drained(drained.number, true).with_key("drain".to_owned());
-        // A replica that is late with its report causes a refusal.
+        // A replica that is briefly not ready causes a refusal.
         poll::until("the leader is drained", TIMEOUT, async || {
             let response = harness.send("44", &drain).await.expect("a response");
             if response.is_success() { Ok(()) } else { Err(response.to_string()) }
@@ -69,6 +69,8 @@ fn drained_and_stopped_replicas_are_shown_audited_and_logged_once() {
         until_state(harness, drained.number, TopologyState::Draining).await;
         let second = harness.send("44", &endpoints::set_drained(leader.number, true)).await.expect("a response");
         assert_eq!(second.status, 422, "one serving voter of three is no majority: {second}");
+        let reason = format!("node {} is not (this node is draining", drained.number);
+        assert!(second.body.to_string().contains(&reason), "{second}");
         let back = harness.send("44", &endpoints::transfer_leadership(drained.number)).await.expect("a response");
         assert!(back.status == 422 && back.body.to_string().contains("undrain it first"), "{back}");
 

@@ -132,7 +132,7 @@ pub enum NodeSubcommand {
     /// Prepare a node for a stop, and wait until it is safe to stop
     ///
     /// /readyz fails at once, then the leadership moves, and after http.drain_grace_ms the node refuses clients and
-    /// closes their connections. Exits 1 within seconds if the other nodes would be no majority.
+    /// closes their connections. Exits 1 within seconds unless a majority of the nodes stays ready.
     Drain(operation::DrainArguments),
     /// Return a drained node to service, and wait until it is ready
     Undrain(operation::DrainArguments),

@@ -226,18 +226,14 @@ pub fn refresh(context: &Context) -> Vec<AlarmInfo> {
     all
 }
 
-/// Returns the newest sample of this node's health, with its drain, its tasks and the entries that replicas lack as they
-/// are now.
+/// Returns the newest sample of this node's health, with its drain and its tasks as they are now.
 #[must_use]
 pub fn current_health(context: &Context) -> NodeHealth {
-    let mut health = NodeHealth::clone(&context.alarms.health());
-    health.draining_since_ms = context.drain.since_ms();
-    health.tasks = sampler::tasks(context);
-    let status = context.replica.watch();
-    for replica in &mut health.replicas {
-        replica.lag_entries = status.borrow().lag_of(replica.node);
+    NodeHealth {
+        draining_since_ms: context.drain.since_ms(),
+        tasks: sampler::tasks(context),
+        ..NodeHealth::clone(&context.alarms.health())
     }
-    health
 }
 
 /// Sends this node's report to all other replicas, stores theirs, and returns the alarms of the province.
