@@ -26,6 +26,14 @@ const DURATION_BUCKETS_SECONDS: [f64; 16] =
 /// Bucket limits of histograms of queue lengths, in log entries.
 const QUEUE_BUCKETS_ENTRIES: [f64; 6] = [16.0, 64.0, 256.0, 1_024.0, 2_048.0, 4_096.0];
 
+/// Modules of openraft that log errors in normal operation. They also return each error to the caller.
+const SILENCED_TARGETS: [&str; 2] = [
+    // A follower was asked to change the members. It forwards that request to the leader.
+    "openraft::raft::api::management",
+    // A request was in flight when the replica stopped. If a failure has stopped it, the replica logs the cause.
+    "openraft::raft::raft_inner",
+];
+
 /// Maximum number of nodes with metrics in one process.
 const NODES_MAX: usize = 1_000;
 
@@ -44,10 +52,8 @@ pub enum LogTarget {
 /// Names the setting: an invalid filter, or a format other than `text` and `json`.
 pub fn start_logs(filter: &str, format: &str, target: LogTarget) -> Result<(), String> {
     let filter = EnvFilter::try_new(filter).map_err(|error| format!("telemetry.log = {filter:?}: {error}"))?;
-    // openraft logs an error when a follower is asked to change the members. The follower forwards that request to the
-    // leader, and any other failure is returned to the caller.
-    let membership = "openraft::raft::api::management=off".parse::<Directive>().map_err(|error| error.to_string())?;
-    let filter = filter.add_directive(membership);
+    let silence = |target| format!("{target}=off").parse::<Directive>().expect("a module path is a valid target");
+    let filter = SILENCED_TARGETS.map(silence).into_iter().fold(filter, EnvFilter::add_directive);
     let ansi = matches!(target, LogTarget::Stderr) && std::io::IsTerminal::is_terminal(&std::io::stderr());
     let shared = matches!(target, LogTarget::File(_));
     let writer = match target {
