@@ -118,6 +118,8 @@ pub fn from_environment() -> fn(&[u8]) -> bool {
             std::fs::write(Path::new(&corpus).join(format!("seed-{number}")), bytes).expect("a writable corpus");
         }
     }
+    // Some decoders start a node at their first call, which must not count towards libFuzzer's timeout for one input.
+    (decoder.decode)(&[]);
     decoder.decode
 }
 
