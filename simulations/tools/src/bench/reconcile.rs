@@ -17,6 +17,8 @@ use crate::command_line::{Failure, Paint, Printer};
 
 /// Number of connections that read the orders.
 const READERS: usize = 192;
+/// Number of orders that are read with one token of the auditor, which expires after 15 minutes.
+const ORDERS_PER_TOKEN: usize = 50_000;
 /// Time for the replicas to reach one log index, and for the clearing to net to zero.
 const SETTLING_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -44,15 +46,25 @@ impl AcknowledgedPurchases {
     }
 
     /// Returns the acknowledged orders that their groups do not show as paid, each with the name of its response.
-    async fn unconfirmed(&self, province: &Province) -> std::io::Result<Vec<([u8; ID_BYTES], String)>> {
+    async fn unconfirmed(
+        &self,
+        province: &Province,
+        printer: &mut Printer,
+    ) -> std::io::Result<Vec<([u8; ID_BYTES], String)>> {
         let mut unconfirmed = Vec::new();
         let mut unread = self.orders.clone();
         for group in province.groups() {
             let issuer = format!("-{}-", group.id);
             let orders: Vec<_> = unread.extract_if(.., |id| String::from_utf8_lossy(id).contains(&issuer)).collect();
-            let endpoints: Vec<_> =
-                group.nodes.iter().cycle().take(READERS).map(|node| group.as_auditor(node)).collect();
-            unconfirmed.extend(http_load::unconfirmed(&endpoints, &orders).await?);
+            for (round, part) in orders.chunks(ORDERS_PER_TOKEN).enumerate() {
+                if round > 0 {
+                    let [done, all] = [round * ORDERS_PER_TOKEN, orders.len()].map(|count| figure(count as u64));
+                    printer.line(format!("  {done} of {all} orders of {} are read", group.id));
+                }
+                let endpoints: Vec<_> =
+                    group.nodes.iter().cycle().take(READERS).map(|node| group.as_auditor(node)).collect();
+                unconfirmed.extend(http_load::unconfirmed(&endpoints, part).await?);
+            }
         }
         unconfirmed.extend(unread.into_iter().map(|order| (order, "unknown_issuer".to_owned())));
         Ok(unconfirmed)
@@ -65,7 +77,7 @@ impl AcknowledgedPurchases {
         if distinct.len() != self.orders.len() {
             violations.push(format!("{} acknowledged orders have only {} ids", self.orders.len(), distinct.len()));
         }
-        match self.unconfirmed(province).await.as_deref() {
+        match self.unconfirmed(province, printer).await.as_deref() {
             Ok([]) if self.orders.is_empty() => {}
             Ok([]) => printer.line(format!(
                 "  {} orders acknowledged over HTTP were read: none is missing",
