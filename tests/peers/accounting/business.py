@@ -146,10 +146,18 @@ class Province(ApiClient):
         self.wait_checked(day)
         return [cdr for file in self.cdr_files() if file.day == f"{day:%Y%m%d}" for cdr in file.records]
 
+    def metric_lines(self, name):
+        """Returns the samples of a metric with labels, from all nodes."""
+        lines = [line for url in self.urls for line in self.request_once(url, "GET /metrics").body.decode().splitlines()]
+        return [line for line in lines if line.startswith(name + "{")]
+
     def alarms(self):
         """Returns the names of the alarms that are raised in the metrics of any node."""
-        lines = [line for url in self.urls for line in self.request_once(url, "GET /metrics").body.decode().splitlines()]
-        return {line.split('name="')[1].split('"')[0] for line in lines if line.startswith("mpss_alarm{")}
+        return {line.split('name="')[1].split('"')[0] for line in self.metric_lines("mpss_alarm")}
+
+    def orders_in_memory(self):
+        """Returns the largest number of orders that a node has not evicted."""
+        return max(float(line.split()[-1]) for line in self.metric_lines("mpss_rows") if 'table="orders"' in line)
 
 
 def purchase(subscriber, product, kind="virtual", quantity=1):

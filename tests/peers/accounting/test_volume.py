@@ -111,6 +111,9 @@ def large_day(demo, payments, timed):
     lines, late = plant_errors(actual)
     content = file_of(counterparty, D, lines)
     here.wait_for_status(f"/v1/accounting/days/{D}", "certified", seconds=LONG)
+    if timed:
+        # The jump of the clock has made all orders old at once. Their eviction would count as CPU time of the matching.
+        wait_until("the orders are evicted", here.orders_in_memory, lambda count: count == 0, LONG)
     started = time.monotonic()
     run, steps, memory, import_cpu, cpu = measure_run(demo, counterparty, D, content)
     took = time.monotonic() - started
