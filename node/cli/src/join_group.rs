@@ -97,14 +97,20 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
 /// Polls until the learner `number` has caught up, and prints its progress. A large province takes many minutes, so
 /// there is no timeout.
 fn wait_until_caught_up(group: &Group, via: &str, number: u64, printer: &mut Printer) -> Result<(), Failure> {
+    let mut keeps_up = false;
     for poll in (0..POLLS_PER_LINE).cycle() {
         let replicas = group.send(via, &endpoints::cluster())?.replicas;
         let learner = replicas.iter().find(|replica| replica.node == number);
         let learner = learner.ok_or_else(|| Failure::check(format!("replica {number} was removed from the group")))?;
         let Some(work) = remaining_transfer(learner) else {
-            wait_until_applied(group, learner, printer);
-            break;
+            if keeps_up {
+                break;
+            }
+            // The group commits further entries meanwhile, so a long wait leaves the learner behind again.
+            keeps_up = wait_until_applied(group, learner, printer);
+            continue;
         };
+        keeps_up = false;
         if poll == 0 {
             printer.line(format!("replica {number} {work}"));
         }
@@ -130,28 +136,34 @@ fn remaining_transfer(learner: &ReplicaInfo) -> Option<String> {
 
 /// Polls until `learner` has applied the entries that it has now, because as a leader it would serve nothing before. A
 /// few entries of an import can take minutes. A replica that does not report its progress can still vote.
-fn wait_until_applied(group: &Group, learner: &ReplicaInfo, printer: &mut Printer) {
+///
+/// Returns `false` if the wait was long enough to print progress.
+fn wait_until_applied(group: &Group, learner: &ReplicaInfo, printer: &mut Printer) -> bool {
     let number = learner.node;
     let index = learner.replicated.unwrap_or_default();
     let mut failed_polls = 0;
+    let mut is_brief = true;
     for poll in (1..=POLLS_PER_LINE).cycle() {
         // No node forwards a probe, so this is the learner's own view.
         match group.get_once(&learner.http_url, endpoints::cluster()) {
-            Ok(cluster) if cluster.log.applied >= index => return,
+            Ok(cluster) if cluster.log.applied >= index => break,
             Ok(cluster) => {
                 failed_polls = 0;
                 if poll == POLLS_PER_LINE {
+                    is_brief = false;
                     let left = index - cluster.log.applied;
                     printer.line(format!("replica {number} is applying the log: {left} entries are left"));
                 }
             }
             Err(failure) if failed_polls == FAILED_POLLS_MAX => {
-                return printer.line(format!("replica {number} may still be applying the log: {failure}"));
+                printer.line(format!("replica {number} may still be applying the log: {failure}"));
+                break;
             }
             Err(_) => failed_polls += 1,
         }
         std::thread::sleep(POLL_INTERVAL);
     }
+    is_brief
 }
 
 fn member_of(settings: &Settings) -> MemberSettings {
