@@ -51,6 +51,19 @@ impl Group {
         Ok(Self { nodes, ..client })
     }
 
+    /// Creates a client of `link` that runs on virtual time.
+    #[cfg(test)]
+    pub(super) fn simulated(link: std::sync::Arc<dyn mpss_routing::http::NodeLink>) -> Self {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
+        let runtime = runtime.expect("a runtime without sockets");
+        Self { nodes: BTreeMap::new(), client: Client::new("test", link), timeout: Duration::from_secs(1), runtime }
+    }
+
+    /// Blocks for `duration`.
+    pub(super) fn sleep(&self, duration: Duration) {
+        self.runtime.block_on(async { tokio::time::sleep(duration).await });
+    }
+
     /// Sends one `GET`, without retrying.
     pub(super) fn get_once<T: DeserializeOwned>(&self, url: &str, request: Request<T>) -> Result<T, Failure> {
         body_of(self.runtime.block_on(self.client.probe(url, request, self.timeout))?)

@@ -71,7 +71,7 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
              enable --now mpss"
         ));
         while group.get_once(url, endpoints::health()).is_err() {
-            std::thread::sleep(POLL_INTERVAL);
+            group.sleep(POLL_INTERVAL);
         }
     }
     let voters = || -> Result<BTreeSet<_>, Failure> {
@@ -114,7 +114,7 @@ fn wait_until_caught_up(group: &Group, via: &str, number: u64, printer: &mut Pri
         if poll == 0 {
             printer.line(format!("replica {number} {work}"));
         }
-        std::thread::sleep(POLL_INTERVAL);
+        group.sleep(POLL_INTERVAL);
     }
     Ok(())
 }
@@ -161,7 +161,7 @@ fn wait_until_applied(group: &Group, learner: &ReplicaInfo, printer: &mut Printe
             }
             Err(_) => failed_polls += 1,
         }
-        std::thread::sleep(POLL_INTERVAL);
+        group.sleep(POLL_INTERVAL);
     }
     is_brief
 }
@@ -250,4 +250,93 @@ fn unused_number(member: &Path, replaced: Option<u64>) -> Result<u32, Failure> {
     }
     let number = group.send(&via, &endpoints::cluster())?.unused_number;
     u32::try_from(number).map_err(|_| Failure::check(format!("the next node number, {number}, is too large")))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, OnceLock};
+
+    use mpss_routing::http::{NoReply, NodeLink};
+    use mpss_routing::{PeerCall, PeerReply};
+    use mpss_runtime::BoxFuture;
+    use parking_lot::Mutex;
+    use serde_json::json;
+    use tokio::time::Instant;
+
+    use super::*;
+    use crate::status::healthy_view;
+
+    const LEARNER: u64 = 4;
+
+    /// The state of the learner from `second` on.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    struct Stage {
+        second: u64,
+        health: &'static str,
+        replicated: u64,
+        applied: u64,
+    }
+
+    /// A group whose learner passes through `stages`.
+    struct ScriptedGroup {
+        stages: Vec<Stage>,
+        started: OnceLock<Instant>,
+        last_reported: Mutex<Option<Stage>>,
+    }
+
+    impl NodeLink for ScriptedGroup {
+        fn send<'a>(
+            &'a self,
+            _: &'a str,
+            call: &'a PeerCall,
+            _: Duration,
+        ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+            let second = self.started.get_or_init(Instant::now).elapsed().as_secs();
+            assert!(second < 600, "the wait does not end");
+            let stage = *self.stages.iter().rfind(|stage| stage.second <= second).expect("a stage from second 0");
+            *self.last_reported.lock() = Some(stage);
+            let mut view = healthy_view(LEARNER, &[LEARNER]);
+            view["replicas"][0]["health"] = stage.health.into();
+            view["replicas"][0]["replicated"] = stage.replicated.into();
+            view["log"]["applied"] = stage.applied.into();
+            let body = if call.path == "/healthz" { json!({ "status": "ok", "role": "leader" }) } else { view };
+            Box::pin(async move { Ok(PeerReply { status: 200, headers: Vec::new(), body: body.to_string().into() }) })
+        }
+    }
+
+    /// Returns the stage in which the wait ends.
+    fn end_of_wait(stages: &[Stage]) -> Stage {
+        let script =
+            ScriptedGroup { stages: stages.to_vec(), started: OnceLock::new(), last_reported: Mutex::default() };
+        let script = Arc::new(script);
+        let mut printer = Printer::to(Box::new(std::io::sink()));
+        wait_until_caught_up(&Group::simulated(script.clone()), "http://leader", LEARNER, &mut printer)
+            .expect("no error");
+        script.last_reported.lock().expect("a poll")
+    }
+
+    #[test]
+    fn learner_that_falls_behind_while_it_applies_the_log_is_awaited_again() {
+        // A wait of 2 s prints no progress, and one of 60 s does.
+        for wait in [2, 60] {
+            let stages = [
+                Stage { second: 0, health: "up_to_date", replicated: 100, applied: 90 },
+                Stage { second: wait, health: "behind", replicated: 200, applied: 100 },
+                Stage { second: 100, health: "up_to_date", replicated: 32_000, applied: 200 },
+                Stage { second: 200, health: "up_to_date", replicated: 32_000, applied: 32_000 },
+            ];
+            assert_eq!(end_of_wait(&stages), stages[3], "after a first wait of {wait} s");
+        }
+    }
+
+    #[test]
+    fn learner_that_receives_entries_during_a_long_wait_must_apply_them_too() {
+        let stages = [
+            Stage { second: 0, health: "up_to_date", replicated: 100, applied: 90 },
+            Stage { second: 60, health: "up_to_date", replicated: 32_000, applied: 100 },
+            Stage { second: 100, health: "up_to_date", replicated: 32_010, applied: 32_000 },
+            Stage { second: 101, health: "up_to_date", replicated: 32_020, applied: 32_010 },
+        ];
+        assert_eq!(end_of_wait(&stages), stages[3]);
+    }
 }

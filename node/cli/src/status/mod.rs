@@ -12,6 +12,9 @@ mod findings;
 mod poll;
 mod table;
 
+#[cfg(test)]
+pub(crate) use poll::healthy_view;
+
 use poll::Report;
 
 /// Queries the nodes and prints their status. Fails if a check fails.

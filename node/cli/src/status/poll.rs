@@ -265,7 +265,7 @@ pub(super) fn healthy_node(number: u64) -> NodeStatus {
 
 /// Returns the body with which replica `number` describes a healthy group of `members`.
 #[cfg(test)]
-fn healthy_view(number: u64, members: &[u64]) -> serde_json::Value {
+pub(crate) fn healthy_view(number: u64, members: &[u64]) -> serde_json::Value {
     let replicas = Vec::from_iter(members.iter().map(|node| {
         serde_json::json!({
             "node": node, "role": "follower", "votes": true, "raft_address": "", "http_url": "",
