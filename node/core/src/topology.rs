@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::future::{self, BoxFuture};
+use futures::stream::FuturesUnordered;
+use futures::{FutureExt, Stream, StreamExt};
 use mpss_alarms::topology::{Member, Topology, TopologyDisconnection};
-use mpss_cluster::{MembershipError, ReplicaStatus, Role};
+use mpss_cluster::{MembershipError, Readiness, ReplicaStatus, Role};
 use mpss_domain::audit::NODE_EVENT;
 use mpss_domain::audit::events::AuditEvent;
 use mpss_domain::directory::Directory;
-use mpss_routing::{PeerCall, PeerReply};
+use mpss_routing::PeerCall;
 use mpss_runtime::Supervised;
 
 use crate::actors::worker::worker;
@@ -22,7 +24,7 @@ use crate::staff::StaffAuth;
 
 /// Time that a leader waits for its successor.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// Time that a drain waits for the readiness check of another node, which may itself wait for an earlier one.
+/// Time to wait for the readiness check of another node, which may itself wait for an earlier one.
 const READINESS_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between two looks at the group. Its status changes with every entry, so waiting for changes would cost more.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -61,21 +63,27 @@ fn is_draining(health: Option<&mpss_alarms::NodeHealth>) -> bool {
     health.is_some_and(|health| health.draining_since_ms.is_some())
 }
 
-/// Asks each other member for `/readyz`, and returns the reason if it is not ready.
-async fn readiness_of_others(context: &Context) -> BTreeMap<u64, Result<(), String>> {
+/// Asks a member for `/readyz`, and returns the reason if it is not ready.
+async fn readiness_of(context: &Context, member: &mpss_cluster::Member) -> Result<(), String> {
     let call =
         PeerCall { method: "GET".to_owned(), path: "/readyz".to_owned(), headers: Vec::new(), body: Bytes::new() };
-    let reason_in = |reply: &PeerReply| {
-        let problem = serde_json::from_slice::<serde_json::Value>(&reply.body).unwrap_or_default();
-        problem["detail"].as_str().map_or_else(|| format!("status {}", reply.status), str::to_owned)
-    };
-    let replies = context.call_replicas(&call, READINESS_TIMEOUT).await;
-    let readiness = replies.into_iter().map(|(node, reply)| match reply {
-        Ok(reply) if reply.status == 200 => (node, Ok(())),
-        Ok(reply) => (node, Err(reason_in(&reply))),
-        Err(_) => (node, Err("it does not respond".to_owned())),
-    });
-    readiness.collect()
+    let reply = context.nodes.send(&member.http_url, &call, READINESS_TIMEOUT).await;
+    let reply = reply.map_err(|_| "it does not respond".to_owned())?;
+    if reply.status == 200 {
+        return Ok(());
+    }
+    let problem = serde_json::from_slice::<serde_json::Value>(&reply.body).unwrap_or_default();
+    Err(problem["detail"].as_str().map_or_else(|| format!("status {}", reply.status), str::to_owned))
+}
+
+/// Asks all other voters for `/readyz`. Yields the number and the readiness of each, in the order of the responses.
+fn readiness_of_voters<'a>(
+    context: &'a Context,
+    status: &'a ReplicaStatus,
+) -> impl Stream<Item = (u64, Result<(), String>)> + Unpin + 'a {
+    let others = status.voters.iter().filter(|(node, _)| **node != status.node);
+    let checks = others.map(|(&node, member)| readiness_of(context, member).map(move |readiness| (node, readiness)));
+    checks.collect::<FuturesUnordered<_>>()
 }
 
 fn is_leader(context: &Context) -> bool {
@@ -93,18 +101,18 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
         // Begin before the check: of two nodes that are drained at the same time, at least one then sees the other.
         context.drain.begin();
         let _attempt = DrainAttempt(&context.drain);
-        let voters = context.replica.watch().borrow().voters.clone();
-        let all = voters.len();
-        if all < 3 && voters.contains_key(&context.number) {
+        let status = context.replica.watch().borrow().clone();
+        let all = status.voters.len();
+        if all < 3 && status.voters.contains_key(&context.number) {
             return Err(MembershipError::Refused(
                 "a group with fewer than 3 voters has no majority without this node: add voters first, or stop the node \
                  without a drain and accept the outage"
                     .to_owned(),
             ));
         }
+        let checks = readiness_of_voters(context, &status).collect::<BTreeMap<_, _>>();
         // The exchange tells the others of this drain, so that none of them hands its leadership to this node.
-        let (_, mut others) = futures::join!(alarms::exchange(context), readiness_of_others(context));
-        others.retain(|node, _| voters.contains_key(node));
+        let (_, others) = futures::join!(alarms::exchange(context), checks);
         let ready = others.values().filter(|readiness| readiness.is_ok()).count();
         if ready * 2 <= all {
             let describe = |(node, readiness): (u64, Result<(), String>)| {
@@ -124,8 +132,8 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
 /// Transfers the leadership to the voter `to`.
 ///
 /// # Errors
-/// [`MembershipError::Refused`] if `to` is draining, because it would hand the leadership over again; any error of the
-/// transfer.
+/// [`MembershipError::Refused`] if `to` is draining, because it would hand the leadership over again, or if this
+/// leader is ready and `to` is not; any error of the transfer.
 pub fn transfer_leadership(context: &Context, to: u64) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
         let is_drained = || {
@@ -143,6 +151,16 @@ pub fn transfer_leadership(context: &Context, to: u64) -> BoxFuture<'_, Result<(
                 return Err(MembershipError::Refused(reason));
             }
         }
+        let voter = context.replica.watch().borrow().voters.get(&to).cloned();
+        // No voter is ready under a leader that is not, and a transfer may be the remedy.
+        if let Some(voter) = voter.filter(|_| to != context.number && is_leader(context))
+            && let Err(reason) = readiness_of(context, &voter).await
+            && context.replica.readiness().await == Readiness::Ready
+        {
+            return Err(MembershipError::Refused(format!(
+                "replica {to} is not ready ({reason}): choose another voter"
+            )));
+        }
         context.replica.transfer_leadership(to).await
     })
 }
@@ -156,8 +174,8 @@ impl Drop for DrainAttempt<'_> {
     }
 }
 
-/// Transfers the leadership, if this node has it, to the most up-to-date voter, so that the group need not wait for an
-/// election timeout.
+/// Transfers the leadership, if this node has it, to a voter that is ready, or else to the most up-to-date one, so that
+/// the group need not wait for an election timeout.
 ///
 /// # Errors
 /// The error of the last transfer, or [`MembershipError::Unknown`] if the successor does not take over in time.
@@ -168,12 +186,16 @@ pub fn hand_over(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>
         if status.role != Role::Leader {
             return Ok(());
         }
+        // A voter that has the log may need minutes to apply it, and as the leader would serve nothing until then.
+        let ready_voters =
+            readiness_of_voters(context, &status).filter(|(_, readiness)| future::ready(readiness.is_ok()));
+        let ready = ready_voters.map(|(node, _)| node).next().await;
         let contact = context.replica.contact();
         let mut others: Vec<u64> = status.voters.keys().copied().filter(|voter| *voter != status.node).collect();
         // In an idle group, a dead voter is as up to date as a live one.
         others.sort_by_key(|voter| {
             let is_serving = !is_draining(context.alarms.health_of(*voter).as_ref());
-            (contact.is_connected(*voter), is_serving, status.replicated.get(voter).copied())
+            (ready == Some(*voter), contact.is_connected(*voter), is_serving, status.replicated.get(voter).copied())
         });
         loop {
             let Some(successor) = others.pop() else { return Ok(()) };

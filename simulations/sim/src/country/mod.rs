@@ -31,6 +31,8 @@ mod copies;
 mod disks;
 mod isag;
 mod settings;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use disks::{Disks, LOG, SNAPSHOT_HEAD_BYTES, SNAPSHOTS, unsynced_bytes};
 
