@@ -83,7 +83,11 @@ pub(crate) async fn read<T: DeserializeOwned>(disk: &Arc<dyn Disk>, name: &str) 
     }
     let mut bytes = vec![0; usize::try_from(length).expect("bounded above")];
     file.read_at(0, &mut bytes).await.map_err(io)?;
-    unframe(&bytes).map(Some).map_err(damaged)
+    match codec::decode(unframe_bytes(&bytes).map_err(damaged)?) {
+        Ok(value) => Ok(Some(value)),
+        Err(codec::CodecError::TooNew(error)) => Err(StartError::Foreign(format!("{name}: {error}"))),
+        Err(error) => Err(damaged(error.to_string())),
+    }
 }
 
 /// Writes `value` to the file `name` if the file is damaged or missing, and returns `true` if it was.
@@ -155,4 +159,23 @@ pub(crate) async fn correct(disk: &Arc<dyn Disk>, name: &str) -> io::Result<bool
     file.write_at(0, &frame).await?;
     file.sync().await?;
     Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::assert_matches;
+
+    use mpss_runtime::memory::Device;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn file_of_a_later_release_is_not_reported_as_damaged() {
+        let disk = Device::default().open();
+        let mut body = codec::encode(&7_u64);
+        body[0] = 9;
+        disk.open("identity").await.expect("a file").write_at(0, &frame_bytes(&body)).await.expect("written");
+        let refused = read::<u64>(&disk, "identity").await;
+        assert_matches!(refused, Err(StartError::Foreign(reason)) if reason.ends_with("install the newer release"));
+    }
 }
