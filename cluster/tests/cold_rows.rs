@@ -54,14 +54,14 @@ async fn replica_with_journal_gap_cannot_serve_cold_rows_or_be_sole_voter() {
     assert!(group.replica(other).journal_store().health().missing_bytes > 0);
     assert_eq!(group.replica(other).propose(reversal(3)).await, Err(ProposeError::Unavailable));
     assert!(group.replica(other).read_with_cold(&[payment.into()], |_| ()).await.is_err());
-    let alone = group.replica(leader).change_voters(vec![other]).await;
+    let alone = group.replica(leader).change_voters(vec![other], None).await;
     assert_matches!(&alone, Err(MembershipError::Refused(reason)) if reason.contains("still copying"));
 
     set_deaf(&group, false);
     assert_eq!(propose(group.replica(other), reversal(3)).await.outcome, Outcome::Reversed);
     let (name, first) = ([payment.into()], |state: &State| state.payment(payment).and_then(|row| row.reversal));
     assert_eq!(group.replica(other).read_with_cold(&name, first).await, Ok(Some(ReversalId::issue(now, sichuan, 2))));
-    assert_eq!(group.replica(leader).change_voters(vec![other]).await, Ok(()));
+    assert_eq!(group.replica(leader).change_voters(vec![other], None).await, Ok(()));
 }
 
 /// Creates an SP, a product and a funded account, and returns a purchase command.

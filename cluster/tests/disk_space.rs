@@ -84,7 +84,7 @@ async fn replica_without_space_can_neither_lead_nor_complete_a_majority() {
     let (replica, full) = (group.replica(leader), leader % 3 + 1);
     leave_free(&group, full, EXHAUSTED_BYTES);
     wait_for(group.replica(full), |replica| replica.disk_space().is_low).await;
-    for result in [replica.transfer_leadership(full).await, replica.change_voters(vec![leader, full]).await] {
+    for result in [replica.transfer_leadership(full).await, replica.change_voters(vec![leader, full], None).await] {
         assert!(format!("{result:?}").contains("is low on disk space"), "{result:?}");
     }
 }

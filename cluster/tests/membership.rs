@@ -18,13 +18,13 @@ async fn dead_replica_is_replaced_under_new_node_id() {
     group.crash(dead, Crash::Lost);
     group.devices.remove(&dead);
     group.start_node(4).await.expect("starts and waits");
-    let early = group.replica(leader).change_voters(vec![leader, 4]).await;
+    let early = group.replica(leader).change_voters(vec![leader, 4], None).await;
     assert_matches!(early, Err(MembershipError::Refused(_)), "4 is not known yet: {early:?}");
     group.replica(leader).add_learner(4, member(&address(4))).await.expect("added");
     until(group.replica(4), "to learn", |status| status.role == Role::Learner && status.learners.contains_key(&4))
         .await;
     let voters: Vec<u64> = [1, 2, 3, 4].into_iter().filter(|node| *node != dead).collect();
-    group.replica(leader).change_voters(voters.clone()).await.expect("changed");
+    group.replica(leader).change_voters(voters.clone(), None).await.expect("changed");
     // During the joint configuration, both the old and the new voters are listed.
     let status = until(group.replica(4), "its vote", |status| status.voters.keys().eq(&voters)).await;
     assert_eq!(status.voters[&4], member(&address(4)));
@@ -34,6 +34,21 @@ async fn dead_replica_is_replaced_under_new_node_id() {
     let rest: Vec<u64> = voters.into_iter().filter(|node| *node != leader).collect();
     let next = group.leader_among(&rest).await;
     propose(group.replica(next), admit("after")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn change_of_voters_from_an_outdated_list_is_refused() {
+    let mut group = MemoryGroup::start(3).await;
+    let leader = group.leader().await;
+    for node in [4, 5] {
+        group.start_node(node).await.expect("starts and waits");
+        group.replica(leader).add_learner(node, member(&address(node))).await.expect("added");
+    }
+    let promote = |node| group.replica(leader).change_voters(vec![1, 2, 3, node], Some(vec![1, 2, 3]));
+    let (first, second) = tokio::join!(biased; promote(4), promote(5));
+    assert_eq!(first, Ok(()));
+    assert_matches!(second, Err(MembershipError::Refused(reason)) if reason.contains("changed to {1, 2, 3, 4}"));
+    assert_eq!(promote(4).await, Ok(()), "a retry of the first change");
 }
 
 #[tokio::test(start_paused = true)]
@@ -67,16 +82,16 @@ async fn change_that_depends_on_a_dead_replica_is_refused_and_writes_continue() 
     group.crash(5, Crash::Lost);
     let replica = group.replica(leader);
     for (result, node) in [
-        (replica.change_voters(vec![leader, dead]).await, dead),
-        (replica.change_voters(vec![leader, dead, 4]).await, dead),
-        (replica.change_voters(vec![leader, live, 5]).await, 5),
+        (replica.change_voters(vec![leader, dead], None).await, dead),
+        (replica.change_voters(vec![leader, dead, 4], None).await, dead),
+        (replica.change_voters(vec![leader, live, 5], None).await, 5),
         (replica.transfer_leadership(dead).await, dead),
     ] {
         let expected = format!("replica {node} does not respond");
         assert_matches!(&result, Err(MembershipError::Refused(reason)) if reason.contains(&expected));
     }
     propose(replica, admit("after")).await;
-    replica.change_voters(vec![leader, live, dead, 4]).await.expect("three of four respond");
+    replica.change_voters(vec![leader, live, dead, 4], None).await.expect("three of four respond");
 }
 
 #[tokio::test(start_paused = true)]
@@ -85,10 +100,10 @@ async fn group_shrinks_to_two_voters_only_after_the_third_has_stopped() {
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
     let (leaves, stays) = (leader % 3 + 1, (leader + 1) % 3 + 1);
-    let early = group.replica(leader).change_voters(vec![leader, stays]).await;
+    let early = group.replica(leader).change_voters(vec![leader, stays], None).await;
     assert_matches!(&early, Err(MembershipError::Refused(reason)) if reason.contains("two voters"));
     group.crash(leaves, Crash::Kept);
-    group.replica(leader).change_voters(vec![leader, stays]).await.expect("it already depends on both");
+    group.replica(leader).change_voters(vec![leader, stays], None).await.expect("it already depends on both");
 }
 
 #[tokio::test(start_paused = true)]
@@ -108,7 +123,7 @@ async fn last_complete_journals_cannot_leave_a_group_without_evicted_rows() {
     within("the log", async { while group.replica(other).read_at(index, |_| ()).await.is_err() {} }).await;
     assert!(group.replica(other).journal_store().health().missing_bytes > 0);
 
-    let alone = group.replica(leader).change_voters(vec![other]).await;
+    let alone = group.replica(leader).change_voters(vec![other], None).await;
     assert_matches!(&alone, Err(MembershipError::Refused(reason)) if reason.contains("still copying"));
 }
 
@@ -147,7 +162,7 @@ async fn interrupted_membership_change_is_completed_before_next() {
     group.replica(leader).add_learner(4, member(&address(4))).await.expect("added");
     // Slow enough for the change to time out, but not its probes.
     group.network.set_round_trip(Duration::from_millis(500));
-    let half_done = group.replica(leader).change_voters(vec![leader, stays, 4]).await;
+    let half_done = group.replica(leader).change_voters(vec![leader, stays, 4], None).await;
     assert_eq!(half_done, Err(MembershipError::Unknown));
     group.network.set_round_trip(Duration::ZERO);
     until(group.replica(leader), "the delayed responses", |status| status.committed == status.last_log).await;
@@ -176,7 +191,7 @@ async fn membership_change_on_follower_returns_not_leader() {
     propose(group.replica(leader), admit("before")).await;
     let follower = leader % 3 + 1;
     until(group.replica(follower), "the leader", |status| status.leader == Some(leader)).await;
-    let refused = group.replica(follower).change_voters(vec![1, 2]).await;
+    let refused = group.replica(follower).change_voters(vec![1, 2], None).await;
     assert_eq!(refused, Err(MembershipError::NotLeader(Some(member(&address(leader))))));
 }
 
@@ -227,7 +242,7 @@ async fn single_replica_grows_to_three() {
         group.replica(1).add_learner(node, member(&address(node))).await.expect("added");
         last = last.max(propose(group.replica(1), admit(&format!("with {node}"))).await.index);
     }
-    group.replica(1).change_voters(vec![1, 2, 3]).await.expect("changed");
+    group.replica(1).change_voters(vec![1, 2, 3], None).await.expect("changed");
     for node in [1, 2, 3] {
         until(group.replica(node), "three voters", |status| status.voters.len() == 3).await;
         group.replica(node).read_at(last, |_| ()).await.expect("everything is there");

@@ -319,7 +319,7 @@ async fn replica_that_takes_long_to_install_a_snapshot_receives_it_once() {
         leader.add_learner(2, member(&address(2))).await.expect("it is catching up");
         let progress = leader.snapshot_progress(2).expect("the leader shows the transfer");
         assert_eq!((progress.received_bytes, progress.loaded_bytes), (progress.total_bytes, 0));
-        let refused = leader.change_voters(vec![1, 2]).await;
+        let refused = leader.change_voters(vec![1, 2], None).await;
         assert_matches!(&refused, Err(MembershipError::Refused(why)) if why.contains("snapshot"));
         if is_interrupted {
             group.cut(2, true);
@@ -337,6 +337,6 @@ async fn replica_that_takes_long_to_install_a_snapshot_receives_it_once() {
         let received: BTreeSet<_> = written.lock().keys().filter(|name| name.contains("receiving-")).cloned().collect();
         assert_eq!(received.len(), 1, "{received:?}");
         assert_eq!(leader.snapshot_progress(2), None);
-        leader.change_voters(vec![1, 2]).await.expect("it has caught up");
+        leader.change_voters(vec![1, 2], None).await.expect("it has caught up");
     }
 }

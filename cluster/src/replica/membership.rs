@@ -137,18 +137,35 @@ impl Replica {
     /// Replaces the set of voters. Each must already be a voter or a learner. Leader only.
     ///
     /// # Errors
-    /// [`MembershipError::Refused`] for an unknown replica, if the group would depend on one that is unreachable, far
-    /// behind or low on disk space, if removing a healthy voter leaves two, or if a leaving voter has a more complete
-    /// journal than at least half of the new voters; [`MembershipError::NotLeader`] on another replica;
-    /// [`MembershipError::Unknown`] on timeout.
-    pub fn change_voters(&self, voters: Vec<u64>) -> BoxFuture<'_, Result<(), MembershipError>> {
+    /// [`MembershipError::Refused`] if `previous` is given and the voters have changed since, for an unknown replica, if
+    /// the group would depend on one that is unreachable, far behind or low on disk space, if removing a healthy voter
+    /// leaves two, or if a leaving voter has a more complete journal than at least half of the new voters;
+    /// [`MembershipError::NotLeader`] on another replica; [`MembershipError::Unknown`] on timeout.
+    pub fn change_voters(
+        &self,
+        voters: Vec<u64>,
+        previous: Option<Vec<u64>>,
+    ) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(async move {
             let voters: BTreeSet<u64> = voters.into_iter().collect();
             let _changing = self.inner.peer_versions.changing.lock().await;
+            if let Some(previous) = previous {
+                self.check_voters_unchanged(&previous.into_iter().collect(), &voters)?;
+            }
             self.check_journal_retained(&voters).await?;
             self.check_voters_available(&voters).await?;
             self.change(self.inner.raft.change_membership(voters, false)).await.map(|_| ())
         })
+    }
+
+    /// Refuses a change that would undo another one, which was made after the caller had read the voters.
+    fn check_voters_unchanged(&self, previous: &BTreeSet<u64>, voters: &BTreeSet<u64>) -> Result<(), MembershipError> {
+        let metrics = self.inner.raft.metrics();
+        let current: BTreeSet<u64> = metrics.borrow_watched().membership_config.membership().voter_ids().collect();
+        if self.inner.status.borrow().role != Role::Leader || current == *previous || current == *voters {
+            return Ok(());
+        }
+        Err(MembershipError::Refused(format!("the voters have changed to {current:?} meanwhile: repeat the command")))
     }
 
     /// Refuses `voters` that lack a healthy majority, promote an impaired learner, or keep an unreachable voter in place

@@ -85,10 +85,15 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
         group.send(&via, &endpoints::add_learner(number, &member.raft_address, url))?;
         wait_until_caught_up(&group, &via, number, printer)?;
     }
+    let previous = Vec::from_iter(voters()?);
+    if let Some(replaced) = arguments.replace.filter(|replaced| !previous.contains(replaced)) {
+        // An earlier run may have removed it, so this is no error.
+        printer.line(format!("replica {replaced} is not among the voters {previous:?}, so none is removed"));
+    }
     let wanted: BTreeSet<_> =
-        voters()?.into_iter().filter(|voter| Some(*voter) != arguments.replace).chain([number]).collect();
+        previous.iter().copied().filter(|voter| Some(*voter) != arguments.replace).chain([number]).collect();
     printer.record("voters", &wanted);
-    let all = group.send(&via, &endpoints::change_voters(wanted.into_iter().collect()))?.replicas;
+    let all = group.send(&via, &endpoints::change_voters(wanted.into_iter().collect(), Some(previous)))?.replicas;
     let up_to_date = all.iter().filter(|one| one.health == ReplicaCondition::UpToDate).count();
     printer.conclude(format!("replica {number} votes; {up_to_date} of {} up to date", all.len()));
     Ok(())

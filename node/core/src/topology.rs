@@ -129,6 +129,44 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
     })
 }
 
+/// Replaces the voters; see [`mpss_cluster::Replica::change_voters`].
+///
+/// # Errors
+/// [`MembershipError::Refused`] if the new voters that are not draining are no majority, because a drained node has been
+/// declared safe to stop; any error of the change.
+pub fn change_voters(
+    context: &Context,
+    voters: Vec<u64>,
+    previous: Option<Vec<u64>>,
+) -> BoxFuture<'_, Result<(), MembershipError>> {
+    Box::pin(async move {
+        let draining = draining_among(context, &voters).await;
+        if draining.len() * 2 >= voters.len() {
+            return Err(MembershipError::Refused(format!(
+                "without the draining replicas {draining:?}, the voters would have no majority: undrain them first, or \
+                 leave them out of the voters"
+            )));
+        }
+        context.replica.change_voters(voters, previous).await
+    })
+}
+
+/// Returns those of `nodes` that are draining.
+async fn draining_among(context: &Context, nodes: &[u64]) -> Vec<u64> {
+    let is_drained = |node: &u64| {
+        if *node == context.number {
+            context.drain.since_ms().is_some()
+        } else {
+            is_draining(context.alarms.health_of(*node).as_ref())
+        }
+    };
+    if nodes.iter().any(is_drained) {
+        // A node reports the start of its drain at once, but not the end.
+        alarms::exchange(context).await;
+    }
+    nodes.iter().copied().filter(is_drained).collect()
+}
+
 /// Transfers the leadership to the voter `to`.
 ///
 /// # Errors
@@ -136,20 +174,9 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
 /// leader is ready and `to` is not; any error of the transfer.
 pub fn transfer_leadership(context: &Context, to: u64) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
-        let is_drained = || {
-            if to == context.number {
-                context.drain.since_ms().is_some()
-            } else {
-                is_draining(context.alarms.health_of(to).as_ref())
-            }
-        };
-        if is_drained() {
-            // A node reports the start of its drain at once, but not the end.
-            alarms::exchange(context).await;
-            if is_drained() {
-                let reason = format!("replica {to} is draining: undrain it first, or choose another voter");
-                return Err(MembershipError::Refused(reason));
-            }
+        if !draining_among(context, &[to]).await.is_empty() {
+            let reason = format!("replica {to} is draining: undrain it first, or choose another voter");
+            return Err(MembershipError::Refused(reason));
         }
         let voter = context.replica.watch().borrow().voters.get(&to).cloned();
         // No voter is ready under a leader that is not, and a transfer may be the remedy.

@@ -33,6 +33,10 @@ pub struct MembersRequest<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(example = json!([1, 2, 4]))]
     pub voters: Option<Vec<u64>>,
+    /// For `change_voters`: the voters that the caller has read. The change is refused if another has changed them since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(example = json!([1, 2, 3]))]
+    pub previous_voters: Option<Vec<u64>>,
 }
 
 /// A request to install a certificate chain issued by the root CA.

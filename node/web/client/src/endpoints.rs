@@ -422,13 +422,16 @@ pub fn add_learner(node: u64, raft_address: &str, http_url: &str) -> Request {
     let node = Some(node);
     let raft_address = Some(raft_address.into());
     let http_url = Some(http_url.into());
-    change_members(&MembersRequest { change: "add_learner".into(), node, raft_address, http_url, voters: None })
+    let change = "add_learner".into();
+    change_members(&MembersRequest { change, node, raft_address, http_url, ..MembersRequest::default() })
 }
 
-/// Replaces the voters of the Raft group. Each must already be a member.
-pub fn change_voters(voters: Vec<u64>) -> Request<ClusterResponse> {
-    let (change, voters) = ("change_voters".into(), Some(voters));
-    change_members(&MembersRequest { change, voters, ..MembersRequest::default() }).cast()
+/// Replaces the voters of the Raft group. Each must already be a member. With `previous_voters`, the change is refused
+/// if the voters are no longer these.
+pub fn change_voters(voters: Vec<u64>, previous_voters: Option<Vec<u64>>) -> Request<ClusterResponse> {
+    let change = "change_voters".into();
+    change_members(&MembersRequest { change, voters: Some(voters), previous_voters, ..MembersRequest::default() })
+        .cast()
 }
 
 /// Makes replica `node` the leader of the Raft group.

@@ -1,4 +1,4 @@
-//! The choice of a new leader when a voter has the whole log but is not ready, as while it applies an import.
+//! Changes of the leader and of the voters while a voter is draining, or has the whole log but is not ready.
 
 use std::assert_matches;
 use std::time::Duration;
@@ -112,4 +112,21 @@ async fn transfer_to_a_voter_that_is_not_ready_is_refused() {
     assert_matches!(refused, Err(MembershipError::Refused(reason)) if reason.contains("is not ready (status 503)"));
     transfer_to(&province.ready[0]).await.expect("a transfer");
     assert_eq!(province.successor().await, province.ready[0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn removal_of_a_voter_that_two_drained_ones_depend_on_is_refused() {
+    let province = Province::start(5, 0, 1).await;
+    let country = &province.country;
+    for name in &province.ready[..2] {
+        topology::drain(&country.context(name).expect("it runs")).await.expect("three of five voters are ready");
+    }
+    let context = province.leader_context();
+    let remove = |name: &String| {
+        let staying = country.names().into_iter().filter(|other| other != name);
+        topology::change_voters(&context, staying.map(|other| country.number_of(&other)).collect(), None)
+    };
+    let refused = remove(&province.ready[2]).await;
+    assert_matches!(refused, Err(MembershipError::Refused(reason)) if reason.contains("undrain them first"));
+    remove(&province.ready[0]).await.expect("three of four voters are not draining");
 }

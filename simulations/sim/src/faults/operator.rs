@@ -235,7 +235,7 @@ pub(super) async fn replace(country: &Country, session: &ApiSession, supervisor:
             && let Some(voters) = voters_without(session, province, old, new).await
         {
             let changed =
-                change_group(session, province, &key("voters"), &endpoints::change_voters(voters).cast()).await;
+                change_group(session, province, &key("voters"), &endpoints::change_voters(voters, None).cast()).await;
             if changed.is_some_and(|response| response.is_success()) {
                 country.trace().log(format!("replica {new} votes on {name}"));
                 country.tally().cover("group changed under faults");

@@ -532,6 +532,8 @@ async fn membership_is_changed_by_naming_the_target_members() {
     assert_eq!(response["replicas"][0]["node"], 1);
     let stranger = api.post(members, "stranger", json!({"change": "change_voters", "voters": [1, 9]})).await;
     stranger.problem(422, "cluster_change_refused");
+    let outdated = json!({"change": "change_voters", "voters": [1, 9], "previous_voters": [2]});
+    assert!(api.post(members, "outdated", outdated).await.is(422).json().to_string().contains("have changed"));
     let voter = api.post(members, "voter", json!({"change": "remove_learner", "node": 1})).await;
     voter.problem(422, "cluster_change_refused");
     api.post(members, "nobody", json!({"change": "remove_learner", "node": 9})).await.is(200);
@@ -565,6 +567,7 @@ async fn membership_is_changed_by_naming_the_target_members() {
         (json!({"change": "change_voters", "voters": []}), "out_of_range", "voters"),
         (json!({"change": "change_voters", "voters": [1, 1]}), "out_of_range", "voters"),
         (json!({"change": "change_voters", "voters": [1], "node": 1}), "conflicting_fields", "node"),
+        (json!({"change": "drain", "node": 1, "previous_voters": [1]}), "conflicting_fields", "previous_voters"),
         (json!({"change": "transfer_leadership"}), "missing_field", "node"),
         (json!({"change": "destroy"}), "invalid_choice", "change"),
     ] {

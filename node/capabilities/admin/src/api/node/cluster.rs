@@ -263,7 +263,9 @@ async fn apply_change(
     let replica = &api.context.replica;
     let done = match change {
         MembershipChange::AddLearner => replica.add_learner(requested_node(input)?, requested_member(input)?).await,
-        MembershipChange::ChangeVoters => replica.change_voters(requested_voters(input)?).await,
+        MembershipChange::ChangeVoters => {
+            topology::change_voters(&api.context, requested_voters(input)?, input.previous_voters.clone()).await
+        }
         MembershipChange::RemoveLearner => replica.remove_learner(requested_node(input)?).await,
         MembershipChange::TransferLeadership => {
             topology::transfer_leadership(&api.context, requested_node(input)?).await
@@ -312,6 +314,8 @@ fn check_fields(input: &MembersRequest<'_>, change: MembershipChange) -> Result<
         ("raft_address", input.raft_address.is_some()),
         ("http_url", input.http_url.is_some()),
         ("voters", input.voters.is_some()),
+        // Optional for the one change that has it.
+        ("previous_voters", input.previous_voters.is_some() && change != MembershipChange::ChangeVoters),
     ]);
     let wanted: &[&str] = match change {
         MembershipChange::AddLearner => &["node", "raft_address", "http_url"],
