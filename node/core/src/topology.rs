@@ -132,8 +132,8 @@ pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
 /// Replaces the voters; see [`mpss_cluster::Replica::change_voters`].
 ///
 /// # Errors
-/// [`MembershipError::Refused`] if the new voters that are not draining are no majority, because a drained node has been
-/// declared safe to stop; any error of the change.
+/// [`MembershipError::Refused`] if one of the new voters is draining and those that are ready are no majority, because
+/// a drained node has been declared safe to stop; any error of the change.
 pub fn change_voters(
     context: &Context,
     voters: Vec<u64>,
@@ -141,11 +141,18 @@ pub fn change_voters(
 ) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
         let draining = draining_among(context, &voters).await;
-        if draining.len() * 2 >= voters.len() {
-            return Err(MembershipError::Refused(format!(
-                "without the draining replicas {draining:?}, the voters would have no majority: undrain them first, or \
-                 leave them out of the voters"
-            )));
+        if !draining.is_empty() && is_leader(context) {
+            let status = context.replica.watch().borrow().clone();
+            let staying = voters.iter().filter(|node| !draining.contains(node)).filter_map(|node| status.member(*node));
+            let checks = future::join_all(staying.map(|member| readiness_of(context, member))).await;
+            let ready = checks.iter().filter(|readiness| readiness.is_ok()).count();
+            if ready * 2 <= voters.len() {
+                return Err(MembershipError::Refused(format!(
+                    "without the draining replicas {draining:?}, only {ready} of {} voters would be ready: undrain them \
+                     first, or leave them out of the voters",
+                    voters.len()
+                )));
+            }
         }
         context.replica.change_voters(voters, previous).await
     })

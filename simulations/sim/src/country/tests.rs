@@ -66,6 +66,16 @@ impl Province {
         self.country.context(&self.leader).expect("the leader runs")
     }
 
+    async fn drain(&self, name: &str) {
+        topology::drain(&self.country.context(name).expect("it runs")).await.expect("three of five voters are ready");
+    }
+
+    async fn remove_voter(&self, name: &str) -> Result<(), MembershipError> {
+        let staying = self.country.names().into_iter().filter(|other| other != name);
+        let voters = staying.map(|other| self.country.number_of(&other)).collect();
+        topology::change_voters(&self.leader_context(), voters, None).await
+    }
+
     /// Waits until another node leads, and returns its name.
     async fn successor(&self) -> String {
         loop {
@@ -90,7 +100,7 @@ async fn leader_that_stops_hands_over_to_the_voter_that_is_ready() {
 async fn drained_leader_of_five_hands_over_to_a_voter_that_is_ready() {
     for seed in 1..=3 {
         let province = Province::start(5, 1, seed).await;
-        topology::drain(&province.leader_context()).await.expect("three of five voters are ready");
+        province.drain(&province.leader).await;
         let successor = province.successor().await;
         assert!(province.ready.contains(&successor), "seed {seed}: {successor} leads");
     }
@@ -117,16 +127,19 @@ async fn transfer_to_a_voter_that_is_not_ready_is_refused() {
 #[tokio::test(start_paused = true)]
 async fn removal_of_a_voter_that_two_drained_ones_depend_on_is_refused() {
     let province = Province::start(5, 0, 1).await;
-    let country = &province.country;
     for name in &province.ready[..2] {
-        topology::drain(&country.context(name).expect("it runs")).await.expect("three of five voters are ready");
+        province.drain(name).await;
     }
-    let context = province.leader_context();
-    let remove = |name: &String| {
-        let staying = country.names().into_iter().filter(|other| other != name);
-        topology::change_voters(&context, staying.map(|other| country.number_of(&other)).collect(), None)
-    };
-    let refused = remove(&province.ready[2]).await;
+    let refused = province.remove_voter(&province.ready[2]).await;
     assert_matches!(refused, Err(MembershipError::Refused(reason)) if reason.contains("undrain them first"));
-    remove(&province.ready[0]).await.expect("three of four voters are not draining");
+    province.remove_voter(&province.ready[0]).await.expect("three of four voters are not draining");
+}
+
+#[tokio::test(start_paused = true)]
+async fn removal_of_a_ready_voter_beside_a_drained_and_an_unready_one_is_refused() {
+    let province = Province::start(5, 1, 1).await;
+    province.drain(&province.ready[0]).await;
+    let refused = province.remove_voter(&province.ready[1]).await;
+    assert_matches!(refused, Err(MembershipError::Refused(reason)) if reason.contains("only 2 of 4 voters"));
+    province.remove_voter(&province.not_ready[0]).await.expect("three of four voters are ready");
 }
