@@ -74,26 +74,32 @@ pub(super) fn run(arguments: &JoinGroupArguments, printer: &mut Printer) -> Resu
             group.sleep(POLL_INTERVAL);
         }
     }
-    let voters = || -> Result<BTreeSet<_>, Failure> {
-        let members = group.send(&via, &endpoints::cluster())?.replicas;
-        Ok(members.iter().filter(|one| one.votes).map(|one| one.node).collect())
-    };
-    if !voters()?.contains(&number) {
+    if !voters(&group, &via)?.contains(&number) {
         printer.line(format!(
             "replica {number} is catching up as a learner; if this command is interrupted, run it again"
         ));
         group.send(&via, &endpoints::add_learner(number, &member.raft_address, url))?;
         wait_until_caught_up(&group, &via, number, printer)?;
     }
-    let previous = Vec::from_iter(voters()?);
-    if let Some(replaced) = arguments.replace.filter(|replaced| !previous.contains(replaced)) {
+    promote(&group, &via, number, arguments.replace, printer)
+}
+
+fn voters(group: &Group, via: &str) -> Result<BTreeSet<u64>, Failure> {
+    let members = group.send(via, &endpoints::cluster())?.replicas;
+    Ok(members.iter().filter(|one| one.votes).map(|one| one.node).collect())
+}
+
+/// Makes the member `number` a voter, in place of the voter `replaced`.
+fn promote(group: &Group, via: &str, number: u64, replaced: Option<u64>, printer: &mut Printer) -> Result<(), Failure> {
+    let previous = Vec::from_iter(voters(group, via)?);
+    if let Some(replaced) = replaced.filter(|replaced| !previous.contains(replaced)) {
         // An earlier run may have removed it, so this is no error.
         printer.line(format!("replica {replaced} is not among the voters {previous:?}, so none is removed"));
     }
     let wanted: BTreeSet<_> =
-        previous.iter().copied().filter(|voter| Some(*voter) != arguments.replace).chain([number]).collect();
+        previous.iter().copied().filter(|voter| Some(*voter) != replaced).chain([number]).collect();
     printer.record("voters", &wanted);
-    let all = group.send(&via, &endpoints::change_voters(wanted.into_iter().collect(), Some(previous)))?.replicas;
+    let all = group.send(via, &endpoints::change_voters(wanted.into_iter().collect(), Some(previous)))?.replicas;
     let up_to_date = all.iter().filter(|one| one.health == ReplicaCondition::UpToDate).count();
     printer.conclude(format!("replica {number} votes; {up_to_date} of {} up to date", all.len()));
     Ok(())
@@ -259,13 +265,14 @@ fn unused_number(member: &Path, replaced: Option<u64>) -> Result<u32, Failure> {
 
 #[cfg(test)]
 mod tests {
+    use std::future;
     use std::sync::{Arc, OnceLock};
 
     use mpss_routing::http::{NoReply, NodeLink};
     use mpss_routing::{PeerCall, PeerReply};
     use mpss_runtime::BoxFuture;
     use parking_lot::Mutex;
-    use serde_json::json;
+    use serde_json::{Value, json};
     use tokio::time::Instant;
 
     use super::*;
@@ -304,8 +311,47 @@ mod tests {
             view["replicas"][0]["health"] = stage.health.into();
             view["replicas"][0]["replicated"] = stage.replicated.into();
             view["log"]["applied"] = stage.applied.into();
-            let body = if call.path == "/healthz" { json!({ "status": "ok", "role": "leader" }) } else { view };
-            Box::pin(async move { Ok(PeerReply { status: 200, headers: Vec::new(), body: body.to_string().into() }) })
+            Box::pin(future::ready(Ok(reply_to(call, view))))
+        }
+    }
+
+    /// A group with the voters 1, 2 and 3 that records the changes it receives.
+    #[derive(Default)]
+    struct RecordingGroup(Mutex<Vec<Value>>);
+
+    impl NodeLink for RecordingGroup {
+        fn send<'a>(
+            &'a self,
+            _: &'a str,
+            call: &'a PeerCall,
+            _: Duration,
+        ) -> BoxFuture<'a, Result<PeerReply, NoReply>> {
+            if call.method == "POST" {
+                self.0.lock().push(serde_json::from_slice(&call.body).expect("JSON"));
+            }
+            Box::pin(future::ready(Ok(reply_to(call, healthy_view(1, &[1, 2, 3])))))
+        }
+    }
+
+    /// Returns the response of a healthy node whose view of the group is `view`.
+    fn reply_to(call: &PeerCall, view: Value) -> PeerReply {
+        let body = if call.path == "/healthz" { json!({ "status": "ok", "role": "leader" }) } else { view };
+        PeerReply { status: 200, headers: Vec::new(), body: body.to_string().into() }
+    }
+
+    #[test]
+    fn promotion_sends_the_voters_that_it_read_and_reports_an_absent_one() {
+        for (replaced, voters, is_absent) in [(3, vec![1, 2, LEARNER], false), (7, vec![1, 2, 3, LEARNER], true)] {
+            let link = Arc::new(RecordingGroup::default());
+            let output = tempfile::NamedTempFile::new().expect("a file");
+            let mut printer = Printer::to(Box::new(output.reopen().expect("it exists")));
+            promote(&Group::simulated(link.clone()), "http://leader", LEARNER, Some(replaced), &mut printer)
+                .expect("no error");
+            printer.flush();
+            let change = json!({ "change": "change_voters", "voters": voters, "previous_voters": [1, 2, 3] });
+            assert_eq!(*link.0.lock(), [change]);
+            let printed = std::fs::read_to_string(output.path()).expect("text");
+            assert_eq!(printed.contains("so none is removed"), is_absent, "{printed}");
         }
     }
 
