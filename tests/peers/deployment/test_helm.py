@@ -76,6 +76,9 @@ class Reader:
     def addresses(self):
         return {pod["status"].get("podIP") for pod in self.cluster.get("-n", "mpss", "pods")["items"]}
 
+    def pod_ids(self):
+        return {pod["metadata"]["uid"] for pod in self.cluster.get("-n", "mpss", "pods")["items"]}
+
     def healthy_nodes(self):
         """Waits until the group is healthy, and returns the status of each node by number."""
         line = "kubectl -n mpss exec gd-0 -- mpss status --wait --json 2>/dev/null"
@@ -130,7 +133,10 @@ def test_api_server_accepts_the_defaults_and_load_balancers(reader):
 
 def test_pods_killed_together_find_each_other_at_new_addresses(reader):
     addresses, applied = reader.addresses(), max(node["applied"] for node in reader.healthy_nodes().values())
-    reader.kubectl("delete pods --all --grace-period=1")
+    killed = reader.pod_ids()
+    # kubectl waits for the names to disappear, but the StatefulSet reuses them at once.
+    reader.kubectl("delete pods --all --grace-period=1 --wait=false")
+    until("the killed pods are gone", COMMAND_SECONDS, lambda: not killed & reader.pod_ids())
     nodes = reader.healthy_nodes()
     print(f"addresses before: {sorted(addresses)}, after: {sorted(reader.addresses())}")
     expect("addresses that stayed", addresses & reader.addresses(), set())
