@@ -31,6 +31,7 @@ mod group_clock;
 mod identity;
 mod incarnations;
 pub mod inspect;
+mod joint_config;
 pub mod journal;
 mod log;
 mod machine;

@@ -26,6 +26,7 @@ use crate::fatal::Fatal;
 use crate::file_scrubber::FileScrubber;
 use crate::group_clock::{ClockPoller, GroupClock};
 use crate::incarnations::{IncarnationAnnouncer, Incarnations};
+use crate::joint_config::ChangeCompleter;
 use crate::journal::feeder::{self, Feed};
 use crate::journal::filler::{Filler, Peers};
 use crate::journal::scrub::JournalScrub;
@@ -356,6 +357,12 @@ impl ReplicaTasks {
             propose_timeout: self.options.propose_timeout,
         };
         self.scope.spawn_restarting("versions", Thread::Shared, version_raiser, VersionRaiser::run);
+        let completer = ChangeCompleter {
+            replica: replica.clone(),
+            peer_versions: self.peer_versions.clone(),
+            propose_timeout: self.options.propose_timeout,
+        };
+        self.scope.spawn_restarting("change of voters", Thread::Shared, completer, ChangeCompleter::run);
         let file_scrubber = FileScrubber {
             replica: replica.clone(),
             disk_guard: self.disk_guard.clone(),

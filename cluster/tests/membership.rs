@@ -153,7 +153,7 @@ fn short_propose_timeout(options: &mut mpss_cluster::ReplicaOptions) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn interrupted_membership_change_is_completed_before_next() {
+async fn membership_change_that_times_out_is_completed_by_the_leader() {
     let mut group = MemoryGroup::start_tuned(3, short_propose_timeout).await;
     let leader = group.leader().await;
     propose(group.replica(leader), admit("before")).await;
@@ -164,13 +164,14 @@ async fn interrupted_membership_change_is_completed_before_next() {
     group.network.set_round_trip(Duration::from_millis(500));
     let half_done = group.replica(leader).change_voters(vec![leader, stays, 4], None).await;
     assert_eq!(half_done, Err(MembershipError::Unknown));
+    assert_eq!(group.replica(leader).pending_voters(), Some([leader, stays, 4].into()));
     group.network.set_round_trip(Duration::ZERO);
     until(group.replica(leader), "the delayed responses", |status| status.committed == status.last_log).await;
     let leader = group.leader_among(&[leader, stays]).await;
     // Adding a learner needs such a read, which times out while a delayed heartbeat is still in flight.
     within("a read", async { while group.replica(leader).read_linearizable(|_| ()).await.is_err() {} }).await;
-    let both = until(group.replica(leader), "both groups", |status| status.voters.len() == 4).await;
-    assert!(both.learners.is_empty());
+    let completed = until(group.replica(leader), "the new voters", |status| !status.voters.contains_key(&gone)).await;
+    assert!(completed.voters.contains_key(&4) && completed.learners.is_empty(), "{completed:?}");
     group.start_node(5).await.expect("starts and waits");
     propose(group.replica(leader), admit("between")).await;
     group.replica(leader).add_learner(5, member(&address(5))).await.expect("the next change");
@@ -182,6 +183,29 @@ async fn interrupted_membership_change_is_completed_before_next() {
     until(group.replica(leader), "no learner", |status| status.learners.is_empty()).await;
     let refused = group.replica(leader).remove_learner(4).await;
     assert_matches!(&refused, Err(MembershipError::Refused(reason)) if reason.contains("replica 4 is a voter"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn membership_change_whose_leader_dies_is_completed_by_the_next_leader() {
+    let mut group = MemoryGroup::start(5).await;
+    let leader = group.leader().await;
+    propose(group.replica(leader), admit("before")).await;
+    let others: Vec<u64> = (1..=5).filter(|node| *node != leader).collect();
+    let voters = &others[..3];
+    group.network.set_round_trip(Duration::from_millis(10));
+    let has_first_step = async {
+        for node in &others {
+            let replica = group.replica(*node);
+            until(replica, "the joint configuration", |_| replica.pending_voters().is_some()).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        () = has_first_step => {}
+        ended = group.replica(leader).change_voters(voters.to_vec(), None) => panic!("ended: {ended:?}"),
+    }
+    group.crash(leader, Crash::Kept);
+    until(group.replica(voters[0]), "the new voters", |status| status.voters.keys().eq(voters)).await;
 }
 
 #[tokio::test(start_paused = true)]

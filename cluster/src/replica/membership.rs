@@ -18,7 +18,7 @@ use crate::network::link::LinkError;
 use crate::network::wire::Kind;
 use crate::replica_status::{ReplicaStatus, Role};
 use crate::types::Types;
-use crate::versions;
+use crate::{joint_config, versions};
 
 /// Timeout for a new replica to respond, and the time for which its addition waits for it to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -235,17 +235,16 @@ impl Replica {
         })
     }
 
-    /// Completes a change of voters that was left in the joint configuration by a leader that died or timed out, and
-    /// removes the former voters.
+    /// Returns the new voters while a change of voters is in the joint configuration. The group then needs a majority of
+    /// the old voters and one of the new, and [`ReplicaStatus::voters`] lists both.
+    #[must_use]
+    pub fn pending_voters(&self) -> Option<BTreeSet<u64>> {
+        joint_config::pending_voters(&self.inner.raft)
+    }
+
+    /// Completes an interrupted change of voters, in case [`joint_config::ChangeCompleter`] has not yet done so.
     async fn complete_interrupted_change(&self) -> Result<(), MembershipError> {
-        let target = {
-            let metrics = self.inner.raft.metrics();
-            let metrics = metrics.borrow_watched();
-            match metrics.membership_config.membership().get_joint_config().as_slice() {
-                [_, .., target] => target.clone(),
-                _ => return Ok(()),
-            }
-        };
+        let Some(target) = self.pending_voters() else { return Ok(()) };
         self.change(self.inner.raft.change_membership(target, false)).await.map(|_| ())
     }
 

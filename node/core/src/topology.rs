@@ -94,13 +94,18 @@ fn is_leader(context: &Context) -> bool {
 ///
 /// # Errors
 /// [`MembershipError::Refused`] if the other voters that are ready are no majority, so that this node could not be
-/// stopped; any error of [`hand_over`]. The node then drains only if it did before.
+/// stopped, or while the voters change; any error of [`hand_over`]. The node then drains only if it did before.
 pub fn drain(context: &Context) -> BoxFuture<'_, Result<(), MembershipError>> {
     Box::pin(async move {
         let _only_attempt = context.drain.lock_attempt().await;
         // Begin before the check: of two nodes that are drained at the same time, at least one then sees the other.
         context.drain.begin();
         let _attempt = DrainAttempt(&context.drain);
+        if let Some(voters) = context.replica.pending_voters() {
+            return Err(MembershipError::Refused(format!(
+                "the voters are changing to {voters:?}: repeat this when `mpss status` lists only those"
+            )));
+        }
         let status = context.replica.watch().borrow().clone();
         let all = status.voters.len();
         if all < 3 && status.voters.contains_key(&context.number) {

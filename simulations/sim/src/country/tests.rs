@@ -143,3 +143,22 @@ async fn removal_of_a_ready_voter_beside_a_drained_and_an_unready_one_is_refused
     assert_matches!(refused, Err(MembershipError::Refused(reason)) if reason.contains("only 2 of 4 voters"));
     province.remove_voter(&province.not_ready[0]).await.expect("three of four voters are ready");
 }
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_change_of_voters_blocks_a_drain_until_the_leader_has_completed_it() {
+    let province = Province::start(5, 0, 1).await;
+    let context = province.leader_context();
+    let staying = [&province.leader, &province.ready[0], &province.ready[1]];
+    let voters: BTreeSet<u64> = staying.into_iter().map(|name| province.country.number_of(name)).collect();
+    let mut status = context.replica.watch();
+    tokio::select! {
+        biased;
+        _ = status.wait_for(|_| context.replica.pending_voters().is_some()) => {}
+        ended = topology::change_voters(&context, Vec::from_iter(voters.clone()), None) => panic!("ended: {ended:?}"),
+    }
+    let refused = topology::drain(&context).await;
+    assert_matches!(refused, Err(MembershipError::Refused(reason)) if reason.contains("the voters are changing"));
+    let completed = status.wait_for(|status| status.voters.keys().eq(&voters));
+    tokio::time::timeout(Duration::from_secs(10), completed).await.expect("in time").expect("the leader runs");
+    topology::drain(&context).await.expect("two of three voters are ready");
+}
