@@ -25,6 +25,8 @@ pub struct BackupPosition {
     pub at: LogTime,
     /// State digest after that entry; the same on every replica.
     pub digest: u128,
+    /// The point to which the province had been restored, if it was still closed after that entry.
+    pub closed_at: Option<LogTime>,
 }
 
 /// The last entry to which a source can be replayed.
@@ -42,6 +44,6 @@ pub struct LogEnd {
 
 impl BackupPosition {
     pub(super) fn by(state: &State, entry: u64) -> Self {
-        Self { entry, at: state.now(), digest: state.digest() }
+        Self { entry, at: state.now(), digest: state.digest(), closed_at: state.closed_at() }
     }
 }

@@ -175,11 +175,13 @@ fn choose(
     if let [only] = sources.as_slice() {
         return Ok(only.dir.clone());
     }
-    let ranked = backup_choice::rank(sources, to, printer, |source| read_end(source, settings))?;
+    let all: Vec<_> = sources.iter().map(|source| source.dir.clone()).collect();
+    let read_end = |source: &Path| read_end(source, settings);
+    let ranked = backup_choice::rank(sources, to, printer, read_end)?;
     let verify = |source: &Path| verify_source(source, settings, to);
     backup_choice::check_no_hidden_entries(&ranked, to, verify)?;
     match backup_choice::first_valid(&ranked, to, verify) {
-        Ok((source, _)) => Ok(source),
+        Ok(chosen) => backup_choice::check_closed_group_complete(&chosen, &all, read_end, verify).and(Ok(chosen.0)),
         Err(_) if tolerance > Tolerance::Nothing => Ok(ranked[0].0.clone()),
         Err(failure) => Err(failure),
     }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
 use mpss_cluster::backup::{BackupPosition, LogEnd, Point, SKIPPED_ENTRIES, entry_in_name};
+use mpss_domain::LogTime;
 
 use super::exit::Failure;
 use super::printer::Printer;
@@ -144,7 +145,7 @@ pub(super) fn rank(
             dir.display()
         )));
     }
-    for dir in earlier.iter().filter(|dir| may_have_changed_after(dir, *end)) {
+    for dir in earlier.iter().filter(|dir| may_have_changed_after(dir, end.at)) {
         if let Some(later) = read_end(dir).ok().filter(|other| other.at > end.at) {
             return Err(Failure::start(format!(
                 "{} ends at {}, later than {} of a restored group, which ends at {}; {NAME_ONE}",
@@ -201,6 +202,31 @@ pub(super) fn first_valid(
     Err(Failure::start(format!("{damage}\nThis source has the newest data. To use an older one, {NAME_ONE}")))
 }
 
+/// Checks that the `chosen` source, if it is of a restored group that is still closed, has all the transactions of the
+/// `others`. Such a group writes the newest backups without serving, so a repeated restore would repeat its loss.
+///
+/// # Errors
+/// Fails if a source of another group goes on after the point to which the closed group was restored.
+pub(super) fn check_closed_group_complete(
+    (chosen, position): &(PathBuf, BackupPosition),
+    others: &[PathBuf],
+    mut read_end: impl FnMut(&Path) -> Result<LogEnd, Failure>,
+    mut verify: impl FnMut(&Path) -> Result<BackupPosition, Failure>,
+) -> Result<(), Failure> {
+    let Some(point) = position.closed_at else { return Ok(()) };
+    let others = others.iter().filter(|dir| *dir != chosen && may_have_changed_after(dir, point));
+    let mut longer: Vec<_> =
+        others.filter_map(|dir| Some((read_end(dir).ok()?.at, dir))).filter(|(at, _)| *at > point).collect();
+    longer.sort_by_key(|(at, _)| Reverse(*at));
+    let mut is_same_restore = |dir: &Path| verify(dir).is_ok_and(|other| other.closed_at == Some(point));
+    let Some((at, dir)) = longer.into_iter().find(|(_, dir)| !is_same_restore(dir)) else { return Ok(()) };
+    Err(Failure::start(format!(
+        "{} is of a group that was restored as of {point} and not opened, but {} goes on until {at}; {NAME_ONE}",
+        chosen.display(),
+        dir.display()
+    )))
+}
+
 /// Returns the highest log index in the names of a source's log files and snapshots, if it has any.
 fn highest_entry_in_names(dir: &Path) -> Result<Option<u64>, Failure> {
     let mut names = names_in(dir).map_err(|error| Failure::start(format!("{}: {error}", dir.display())))?;
@@ -208,9 +234,9 @@ fn highest_entry_in_names(dir: &Path) -> Result<Option<u64>, Failure> {
     Ok(names.iter().filter_map(|name| entry_in_name(name)).max())
 }
 
-/// Returns `false` if every file of a backup is older than `end`, which saves reading them. A copy has new times.
-fn may_have_changed_after(dir: &Path, end: LogEnd) -> bool {
-    let limit = UNIX_EPOCH + Duration::from_millis(end.at.0);
+/// Returns `false` if every file of a backup is older than `time`, which saves reading them. A copy has new times.
+fn may_have_changed_after(dir: &Path, time: LogTime) -> bool {
+    let limit = UNIX_EPOCH + Duration::from_millis(time.0);
     let is_older =
         |name: &String| dir.join(name).metadata().and_then(|file| file.modified()).is_ok_and(|at| at < limit);
     is_data_dir(dir) || !names_in(dir).is_ok_and(|names| names.iter().all(is_older))
@@ -233,13 +259,11 @@ fn province_of(name: &str) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use mpss_domain::LogTime;
-
     use super::*;
 
     /// A source: its name, the term and index of its last entry, and that entry's time in seconds. A name that starts
     /// with `data` is a named data directory; one that ends in `bad` is damaged, one in `dead` is unreadable,
-    /// and one in `ca` has 100 more entries after a damaged one.
+    /// one in `ca` has 100 more entries after a damaged one, and one in `c105ed` is closed after a restore to second 50.
     type Row = (&'static str, u64, u64, u64);
 
     /// Returns the name of the source that is chosen for province 44, or the error message.
@@ -265,11 +289,16 @@ mod tests {
         };
         let verify = |dir: &Path| match row_of(dir) {
             (name, ..) if name.ends_with("bad") => Err(Failure::start("damaged")),
-            (_, _, entry, _) => Ok(BackupPosition { entry, at: LogTime(0), digest: 0 }),
+            (name, _, entry, _) => {
+                let closed_at = name.ends_with("c105ed").then_some(LogTime(50_000));
+                Ok(BackupPosition { entry, at: LogTime(0), digest: 0, closed_at })
+            }
         };
+        let all: Vec<_> = rows.iter().map(|(name, ..)| parent.path().join(name)).collect();
         let (dir, _) = list(&named, Some(parent.path()), Some("44"))
             .and_then(|sources| rank(sources, to, &mut Printer::to(Box::new(io::sink())), read_end))
             .and_then(|ranked| check_no_hidden_entries(&ranked, to, verify).and(first_valid(&ranked, to, verify)))
+            .and_then(|chosen| check_closed_group_complete(&chosen, &all, read_end, verify).and(Ok(chosen)))
             .map_err(|failure| failure.message)?;
         Ok(dir.file_name().expect("a name").to_string_lossy().into_owned())
     }
@@ -342,6 +371,16 @@ mod tests {
     #[test]
     fn later_of_two_restores_is_chosen_although_it_has_fewer_entries() {
         assert_chosen(&[("44-4-a", 3, SKIPPED_ENTRIES + 900, 70), ("44-7-b", 2, SKIPPED_ENTRIES + 9, 800)], "44-7-b");
+    }
+
+    #[test]
+    fn restored_group_that_was_never_opened_is_chosen_only_if_no_other_source_has_more() {
+        let closed = [("44-4-c105ed", 2, SKIPPED_ENTRIES + 6, 801), ("44-5-c105ed", 2, SKIPPED_ENTRIES + 5, 800)];
+        let with = |row: Row| [closed.as_slice(), &[row]].concat();
+        assert_chosen(&with(("44-1-a", 1, 9, 50)), "44-4-c105ed");
+        for other in [("44-1-a", 1, 9, 51), ("data", 1, 9, 70), ("44-7-a", 2, SKIPPED_ENTRIES + 900, 300)] {
+            assert_refused(&with(other), &format!("{} goes on until", other.0));
+        }
     }
 
     #[test]
