@@ -142,7 +142,7 @@ fn verify_source(source: &Path, settings: Option<&Settings>, to: Point) -> Resul
     }
 }
 
-/// Verifies all `sources`, prints the damage of each, and returns the one that a restore would choose.
+/// Verifies all `sources`, prints the damage of each, and returns the newest that is valid.
 fn verify_all(
     sources: Vec<Source>,
     settings: Option<&Settings>,
@@ -175,16 +175,9 @@ fn choose(
     if let [only] = sources.as_slice() {
         return Ok(only.dir.clone());
     }
-    let all: Vec<_> = sources.iter().map(|source| source.dir.clone()).collect();
     let read_end = |source: &Path| read_end(source, settings);
-    let ranked = backup_choice::rank(sources, to, printer, read_end)?;
     let verify = |source: &Path| verify_source(source, settings, to);
-    backup_choice::check_no_hidden_entries(&ranked, to, verify)?;
-    match backup_choice::first_valid(&ranked, to, verify) {
-        Ok(chosen) => backup_choice::check_closed_group_complete(&chosen, &all, read_end, verify).and(Ok(chosen.0)),
-        Err(_) if tolerance > Tolerance::Nothing => Ok(ranked[0].0.clone()),
-        Err(failure) => Err(failure),
-    }
+    backup_choice::choose(sources, to, tolerance > Tolerance::Nothing, printer, read_end, verify)
 }
 
 fn read_end(source: &Path, settings: Option<&Settings>) -> Result<LogEnd, Failure> {

@@ -118,8 +118,7 @@ pub(super) fn rank(
         }
         match read_end(&dir) {
             Ok(end) => {
-                let is = if end.written == Some(end.entry) { "ends at" } else { "is damaged, and readable up to" };
-                printer.line(format!("found: {} {is} {}, log entry {}", dir.display(), end.at, end.entry));
+                printer.line(format!("found: {} {}", dir.display(), describe_end(end)));
                 ranked.push((dir, end));
             }
             Err(failure) if is_named || (entry.is_some() && to == Point::Newest) => {
@@ -202,29 +201,57 @@ pub(super) fn first_valid(
     Err(Failure::start(format!("{damage}\nThis source has the newest data. To use an older one, {NAME_ONE}")))
 }
 
-/// Checks that the `chosen` source, if it is of a restored group that is still closed, has all the transactions of the
-/// `others`. Such a group writes the newest backups without serving, so a repeated restore would repeat its loss.
+/// Returns the source that a restore takes: the [`first_valid`] of `all`, or else the newest if `allows_damage`.
 ///
 /// # Errors
-/// Fails if a source of another group goes on after the point to which the closed group was restored.
-pub(super) fn check_closed_group_complete(
-    (chosen, position): &(PathBuf, BackupPosition),
-    others: &[PathBuf],
-    mut read_end: impl FnMut(&Path) -> Result<LogEnd, Failure>,
-    mut verify: impl FnMut(&Path) -> Result<BackupPosition, Failure>,
-) -> Result<(), Failure> {
-    let Some(point) = position.closed_at else { return Ok(()) };
-    let others = others.iter().filter(|dir| *dir != chosen && may_have_changed_after(dir, point));
-    let mut longer: Vec<_> =
-        others.filter_map(|dir| Some((read_end(dir).ok()?.at, dir))).filter(|(at, _)| *at > point).collect();
-    longer.sort_by_key(|(at, _)| Reverse(*at));
-    let mut is_same_restore = |dir: &Path| verify(dir).is_ok_and(|other| other.closed_at == Some(point));
-    let Some((at, dir)) = longer.into_iter().find(|(_, dir)| !is_same_restore(dir)) else { return Ok(()) };
+/// Those of [`rank`], [`check_no_hidden_entries`] and [`first_valid`]. Also fails if that source may be of a restored
+/// group that was never opened, and `all` has another group. Such a group writes the newest backups without serving, so
+/// taking them would silently repeat the loss of its restore.
+pub(super) fn choose(
+    all: Vec<Source>,
+    to: Point,
+    allows_damage: bool,
+    printer: &mut Printer,
+    read_end: impl Fn(&Path) -> Result<LogEnd, Failure>,
+    verify: impl Fn(&Path) -> Result<BackupPosition, Failure>,
+) -> Result<PathBuf, Failure> {
+    let mut others: Vec<_> = all.iter().map(|source| source.dir.clone()).collect();
+    let ranked = rank(all, to, printer, &read_end)?;
+    check_no_hidden_entries(&ranked, to, &verify)?;
+    let (newest, end) = &ranked[0];
+    let (chosen, doubt) = match first_valid(&ranked, to, &verify) {
+        Ok((dir, position)) => (dir, position.closed_at.map(never_opened)),
+        Err(_) if allows_damage => {
+            let doubt = "is damaged, and of a restored group that may never have been opened";
+            (newest.clone(), (end.entry >= SKIPPED_ENTRIES).then(|| doubt.to_owned()))
+        }
+        Err(failure) => return Err(failure),
+    };
+    let is_same_group = |other: &LogEnd| {
+        other.entry.abs_diff(end.entry) < SKIPPED_ENTRIES / 2 && end.at.ms_since(other.at) <= SAME_GROUP_MS
+    };
+    others.retain(|dir| !ranked.iter().any(|(known, other)| known == dir && is_same_group(other)));
+    let Some(doubt) = doubt.filter(|_| !others.is_empty()) else { return Ok(chosen) };
+    let describe = |dir: &PathBuf| {
+        let Ok(other) = read_end(dir) else { return format!("  {} cannot be read\n", dir.display()) };
+        let closed_at = (other.entry >= SKIPPED_ENTRIES).then(|| verify(dir).ok()?.closed_at).flatten();
+        format!("  {} {}\n", dir.display(), closed_at.map_or_else(|| describe_end(other), never_opened))
+    };
     Err(Failure::start(format!(
-        "{} is of a group that was restored as of {point} and not opened, but {} goes on until {at}; {NAME_ONE}",
+        "{} {doubt}. Such a group has only the transactions of its own source. The other sources are:\n{}\
+         To choose, {NAME_ONE}",
         chosen.display(),
-        dir.display()
+        others.iter().map(describe).collect::<String>()
     )))
+}
+
+fn never_opened(point: LogTime) -> String {
+    format!("is of a group that was restored as of {point} and not opened")
+}
+
+fn describe_end(end: LogEnd) -> String {
+    let is = if end.written == Some(end.entry) { "ends at" } else { "is damaged, and readable up to" };
+    format!("{is} {}, log entry {}", end.at, end.entry)
 }
 
 /// Returns the highest log index in the names of a source's log files and snapshots, if it has any.
@@ -267,7 +294,7 @@ mod tests {
     type Row = (&'static str, u64, u64, u64);
 
     /// Returns the name of the source that is chosen for province 44, or the error message.
-    fn chosen_for(to: Point, rows: &[Row]) -> Result<String, String> {
+    fn chosen_for(to: Point, allows_damage: bool, rows: &[Row]) -> Result<String, String> {
         let parent = tempfile::tempdir().expect("a directory");
         let mut named = Vec::new();
         for (name, _, entry, _) in rows {
@@ -294,23 +321,21 @@ mod tests {
                 Ok(BackupPosition { entry, at: LogTime(0), digest: 0, closed_at })
             }
         };
-        let all: Vec<_> = rows.iter().map(|(name, ..)| parent.path().join(name)).collect();
-        let (dir, _) = list(&named, Some(parent.path()), Some("44"))
-            .and_then(|sources| rank(sources, to, &mut Printer::to(Box::new(io::sink())), read_end))
-            .and_then(|ranked| check_no_hidden_entries(&ranked, to, verify).and(first_valid(&ranked, to, verify)))
-            .and_then(|chosen| check_closed_group_complete(&chosen, &all, read_end, verify).and(Ok(chosen)))
+        let mut printer = Printer::to(Box::new(io::sink()));
+        let dir = list(&named, Some(parent.path()), Some("44"))
+            .and_then(|sources| choose(sources, to, allows_damage, &mut printer, read_end, verify))
             .map_err(|failure| failure.message)?;
         Ok(dir.file_name().expect("a name").to_string_lossy().into_owned())
     }
 
     #[track_caller]
     fn assert_chosen(rows: &[Row], name: &str) {
-        assert_eq!(chosen_for(Point::Newest, rows), Ok(name.to_owned()));
+        assert_eq!(chosen_for(Point::Newest, false, rows), Ok(name.to_owned()));
     }
 
     #[track_caller]
     fn assert_refused(rows: &[Row], reason: &str) {
-        let result = chosen_for(Point::Newest, rows);
+        let result = chosen_for(Point::Newest, false, rows);
         assert!(result.as_ref().is_err_and(|message| message.contains(reason)), "{result:?}");
     }
 
@@ -346,7 +371,7 @@ mod tests {
         assert_chosen(&[("44-1-bad", 1, 9, 90), ("44-2-b", 1, 9, 90)], "44-2-b");
         let rows = [("44-1-bad", 1, 9, 90), ("44-2-b", 1, 8, 80)];
         assert_refused(&rows, "damaged\nThis source has the newest data");
-        assert_eq!(chosen_for(Point::Entry(5), &rows), Ok("44-2-b".to_owned()));
+        assert_eq!(chosen_for(Point::Entry(5), false, &rows), Ok("44-2-b".to_owned()));
     }
 
     #[test]
@@ -374,13 +399,30 @@ mod tests {
     }
 
     #[test]
-    fn restored_group_that_was_never_opened_is_chosen_only_if_no_other_source_has_more() {
+    fn restored_group_that_was_never_opened_is_chosen_only_if_there_is_no_other_group() {
         let closed = [("44-4-c105ed", 2, SKIPPED_ENTRIES + 6, 801), ("44-5-c105ed", 2, SKIPPED_ENTRIES + 5, 800)];
-        let with = |row: Row| [closed.as_slice(), &[row]].concat();
-        assert_chosen(&with(("44-1-a", 1, 9, 50)), "44-4-c105ed");
-        for other in [("44-1-a", 1, 9, 51), ("data", 1, 9, 70), ("44-7-a", 2, SKIPPED_ENTRIES + 900, 300)] {
-            assert_refused(&with(other), &format!("{} goes on until", other.0));
+        assert_chosen(&closed, "44-4-c105ed");
+        for (other, description) in [
+            // The closed group may have been restored from another closed one, so its restore point proves nothing.
+            (("44-1-a", 1, 9, 40), "ends at"),
+            (("data", 1, 9, 790), "ends at"),
+            (("44-1-ca", 1, 9, 40), "is damaged"),
+            (("44-1-dead", 1, 9, 70), "cannot be read"),
+            (("44-7-a", 2, SKIPPED_ENTRIES + 900, 300), "ends at"),
+            (("44-7-c105ed", 2, SKIPPED_ENTRIES + 900, 300), "is of a group that was restored"),
+        ] {
+            assert_refused(&[closed.as_slice(), &[other]].concat(), &format!("{} {description}", other.0));
         }
+    }
+
+    #[test]
+    fn damaged_source_of_a_restored_group_is_tolerated_only_if_there_is_no_other_group() {
+        let restored = [("44-4-bad", 2, SKIPPED_ENTRIES + 6, 801), ("44-5-bad", 2, SKIPPED_ENTRIES + 5, 800)];
+        assert_eq!(chosen_for(Point::Newest, true, &restored), Ok("44-4-bad".to_owned()));
+        let refused = chosen_for(Point::Newest, true, &[restored[0], ("44-1-a", 1, 9, 70)]);
+        assert!(refused.as_ref().is_err_and(|message| message.contains("may never have been opened")), "{refused:?}");
+        let original = [("44-1-bad", 1, 9, 800), ("44-2-a", 1, 8, 70)];
+        assert_eq!(chosen_for(Point::Newest, true, &original), Ok("44-1-bad".to_owned()));
     }
 
     #[test]
