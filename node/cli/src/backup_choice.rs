@@ -144,16 +144,15 @@ pub(super) fn rank(
             dir.display()
         )));
     }
-    for dir in earlier.iter().filter(|dir| may_have_changed_after(dir, end.at)) {
-        if let Some(later) = read_end(dir).ok().filter(|other| other.at > end.at) {
-            return Err(Failure::start(format!(
-                "{} ends at {}, later than {} of a restored group, which ends at {}; {NAME_ONE}",
-                dir.display(),
-                later.at,
-                newest.display(),
-                end.at
-            )));
-        }
+    let changed = earlier.iter().filter(|dir| may_have_changed_after(dir, end.at));
+    let last = changed.filter_map(|dir| Some((read_end(dir).ok()?.at, dir))).max();
+    if let Some((at, dir)) = last.filter(|(at, _)| *at > end.at) {
+        return Err(Failure::start(format!(
+            "{} ends at {at}, later than {} of a restored group, which ends at {}; {NAME_ONE}",
+            dir.display(),
+            newest.display(),
+            end.at
+        )));
     }
     Ok(ranked)
 }
@@ -215,38 +214,47 @@ pub(super) fn choose(
     read_end: impl Fn(&Path) -> Result<LogEnd, Failure>,
     verify: impl Fn(&Path) -> Result<BackupPosition, Failure>,
 ) -> Result<PathBuf, Failure> {
-    let mut others: Vec<_> = all.iter().map(|source| source.dir.clone()).collect();
+    let dirs: Vec<_> = all.iter().map(|source| source.dir.clone()).collect();
     let ranked = rank(all, to, printer, &read_end)?;
     check_no_hidden_entries(&ranked, to, &verify)?;
     let (newest, end) = &ranked[0];
-    let (chosen, doubt) = match first_valid(&ranked, to, &verify) {
-        Ok((dir, position)) => (dir, position.closed_at.map(never_opened)),
+    let has_only_newest_group = ranked.len() == dirs.len();
+    let doubt = match first_valid(&ranked, to, &verify) {
+        Ok((dir, BackupPosition { closed_at: None, .. })) => return Ok(dir),
+        Ok((dir, BackupPosition { closed_at, .. })) => {
+            let is_same_restore = |other: &PathBuf| verify(other).is_ok_and(|found| found.closed_at == closed_at);
+            if has_only_newest_group && dirs.iter().all(|other| *other == dir || is_same_restore(other)) {
+                return Ok(dir);
+            }
+            "is of a restored group that was still closed"
+        }
         Err(_) if allows_damage => {
-            let doubt = "is damaged, and of a restored group that may never have been opened";
-            (newest.clone(), (end.entry >= SKIPPED_ENTRIES).then(|| doubt.to_owned()))
+            let is_near = |other: &LogEnd| other.entry >= SKIPPED_ENTRIES && end.at.ms_since(other.at) <= SAME_GROUP_MS;
+            if end.entry < SKIPPED_ENTRIES || (has_only_newest_group && ranked.iter().all(|(_, other)| is_near(other)))
+            {
+                return Ok(newest.clone());
+            }
+            "is damaged, and of a restored group that may never have been opened"
         }
         Err(failure) => return Err(failure),
     };
-    let is_same_group = |other: &LogEnd| {
-        other.entry.abs_diff(end.entry) < SKIPPED_ENTRIES / 2 && end.at.ms_since(other.at) <= SAME_GROUP_MS
-    };
-    others.retain(|dir| !ranked.iter().any(|(known, other)| known == dir && is_same_group(other)));
-    let Some(doubt) = doubt.filter(|_| !others.is_empty()) else { return Ok(chosen) };
     let describe = |dir: &PathBuf| {
-        let Ok(other) = read_end(dir) else { return format!("  {} cannot be read\n", dir.display()) };
-        let closed_at = (other.entry >= SKIPPED_ENTRIES).then(|| verify(dir).ok()?.closed_at).flatten();
-        format!("  {} {}\n", dir.display(), closed_at.map_or_else(|| describe_end(other), never_opened))
+        let description = match read_end(dir) {
+            Err(_) => "cannot be read".to_owned(),
+            Ok(other) if other.entry < SKIPPED_ENTRIES => format!("has served, and {}", describe_end(other)),
+            Ok(other) => match verify(dir).map(|found| found.closed_at) {
+                Ok(None) => format!("has served, and {}", describe_end(other)),
+                Ok(Some(_)) => "was still closed".to_owned(),
+                Err(_) => "is of a restored group, and is damaged or lacks the requested point".to_owned(),
+            },
+        };
+        format!("  {} {description}\n", dir.display())
     };
     Err(Failure::start(format!(
-        "{} {doubt}. Such a group has only the transactions of its own source. The other sources are:\n{}\
-         To choose, {NAME_ONE}",
-        chosen.display(),
-        others.iter().map(describe).collect::<String>()
+        "the newest source {doubt}. A closed group has only the transactions of its own source, so take the newest \
+         source that has served, unless that one is lost:\n{}To choose, {NAME_ONE}",
+        dirs.iter().map(describe).collect::<String>()
     )))
-}
-
-fn never_opened(point: LogTime) -> String {
-    format!("is of a group that was restored as of {point} and not opened")
 }
 
 fn describe_end(end: LogEnd) -> String {
@@ -404,12 +412,13 @@ mod tests {
         assert_chosen(&closed, "44-4-c105ed");
         for (other, description) in [
             // The closed group may have been restored from another closed one, so its restore point proves nothing.
-            (("44-1-a", 1, 9, 40), "ends at"),
-            (("data", 1, 9, 790), "ends at"),
-            (("44-1-ca", 1, 9, 40), "is damaged"),
+            (("44-1-a", 1, 9, 40), "has served, and ends at"),
+            (("data", 1, 9, 790), "has served, and ends at"),
+            (("44-1-ca", 1, 9, 40), "has served, and is damaged"),
             (("44-1-dead", 1, 9, 70), "cannot be read"),
-            (("44-7-a", 2, SKIPPED_ENTRIES + 900, 300), "ends at"),
-            (("44-7-c105ed", 2, SKIPPED_ENTRIES + 900, 300), "is of a group that was restored"),
+            // Another restore of the same backup, which was opened and was lost at about the same time.
+            (("44-7-a", 1, SKIPPED_ENTRIES + 900, 790), "has served, and ends at"),
+            (("44-7-bad", 1, SKIPPED_ENTRIES + 900, 300), "is of a restored group, and is damaged"),
         ] {
             assert_refused(&[closed.as_slice(), &[other]].concat(), &format!("{} {description}", other.0));
         }
@@ -435,5 +444,6 @@ mod tests {
         let rows = |seconds| [("data", 1, 9, seconds), ("44-4-b", 2, SKIPPED_ENTRIES + 5, 80)];
         assert_chosen(&rows(70), "44-4-b");
         assert_refused(&rows(90), "later than");
+        assert_refused(&[rows(90).as_slice(), &[("44-2-a", 1, 10, 91)]].concat(), "44-2-a ends at");
     }
 }
