@@ -1,5 +1,5 @@
-//! Gauges of a node: table sizes and storage, which are sampled here, and its health, alarms and ledger, which are
-//! recorded at each scrape.
+//! Gauges of a node: pending phone bills and storage, which are sampled here, and its health, table sizes, alarms and
+//! ledger, which are recorded at each scrape.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -33,19 +33,6 @@ pub(super) fn start(context: &Context) -> Supervised {
 }
 
 fn sample(context: &Context) {
-    let (rows, cold) = context.replica.read(|state| (state.row_counts(), state.cold_counts()));
-    for (table, count) in [
-        ("accounts", rows.accounts),
-        ("orders", rows.orders),
-        ("payments", rows.payments),
-        ("effects", rows.effects),
-        ("requests", rows.requests),
-        ("cold_requests", cold.requests),
-        ("cold_pages", cold.pages),
-        ("cold_late", cold.late),
-    ] {
-        gauge!("mpss_rows", "table" => table).set(u32::try_from(count).unwrap_or(u32::MAX));
-    }
     let (undecided, crediting) = context.replica.read(|state| {
         (state.bill_files().map(|file| f64::from(file.remaining())).sum::<f64>(), state.open_bill_credits())
     });
@@ -82,6 +69,7 @@ fn sample_storage(replica: &Replica) {
 /// Records the series that exist only for one scrape, so that those of a cleared alarm or a removed link disappear.
 pub(super) fn record_scraped(context: &Context) {
     record_health(&context.alarms.health());
+    record_rows(context);
     record_nation(context);
     gauge!("mpss_draining").set(u8::from(context.drain.since_ms().is_some()));
     for alarm in context.alarms.open().iter() {
@@ -103,6 +91,22 @@ pub(super) fn record_scraped(context: &Context) {
             counter!("mpss_ledger_turnover_fen_total", "account" => account.to_owned(), "side" => side)
                 .absolute(u64::try_from(fen).unwrap_or(u64::MAX));
         }
+    }
+}
+
+fn record_rows(context: &Context) {
+    let (rows, cold) = context.replica.read(|state| (state.row_counts(), state.cold_counts()));
+    for (table, count) in [
+        ("accounts", rows.accounts),
+        ("orders", rows.orders),
+        ("payments", rows.payments),
+        ("effects", rows.effects),
+        ("requests", rows.requests),
+        ("cold_requests", cold.requests),
+        ("cold_pages", cold.pages),
+        ("cold_late", cold.late),
+    ] {
+        gauge!("mpss_rows", "table" => table).set(u32::try_from(count).unwrap_or(u32::MAX));
     }
 }
 
