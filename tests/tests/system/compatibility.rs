@@ -88,6 +88,17 @@ impl Site {
         assert!(process.wait_for_exit(TIMEOUT).await.success(), "{}", process.log_tail());
     }
 
+    async fn wait_for_eviction(&self) {
+        until("the eviction of the order", TIMEOUT, async || {
+            let (_, metrics) = get(&format!("{}/metrics", self.province.url)).await?;
+            let is_evicted = |line: &str| {
+                line.starts_with("mpss_rows{") && line.contains(r#"table="orders""#) && line.ends_with(" 0")
+            };
+            metrics.lines().any(is_evicted).then_some(()).ok_or("not yet".to_owned())
+        })
+        .await;
+    }
+
     /// Checks that the province has what `facts` describe, and that its old order and request can still be completed.
     async fn check(&self, facts: &Value) {
         let province = &self.province;
@@ -100,6 +111,7 @@ impl Site {
         assert_eq!(entries(&statement), entries(&facts["statement"]));
         province.wait_for("/v1/cdr-files", &fact("cdr_file")).await;
 
+        self.wait_for_eviction().await;
         let refund = json!({"amount": "1.50", "reason": "cold"});
         province.send_ok("refund", Request::post(format!("/v1/orders/{}/refunds", fact("order")), refund)).await;
         province.wait_for(&account, r#""18.00""#).await;
@@ -168,15 +180,13 @@ async fn fixture_of_this_build_is_usable() {
     let node = site.start(0);
     let (account, order) = province.sell().await;
     let path = format!("/v1/orders/{order}");
-    province.send_ok("deliver", Request::post(format!("{path}/delivery"), json!({"result": "accepted"}))).await;
-    let sp = province.wait_for(&path, "delivered").await["product"]["sp_id"].clone();
-    until("the eviction of the order", TIMEOUT, async || {
-        let (_, metrics) = get(&format!("{}/metrics", province.url)).await?;
-        let is_evicted =
-            |line: &str| line.starts_with("mpss_rows{") && line.contains(r#"table="orders""#) && line.ends_with(" 0");
-        metrics.lines().any(is_evicted).then_some(()).ok_or("not yet".to_owned())
-    })
-    .await;
+    let sp = province.wait_for(&path, "sp_id").await["product"]["sp_id"].as_str().expect("an id").to_owned();
+    // If staff recorded the delivery, their approval request would keep the order in memory.
+    province.register_sp_key(&sp).await;
+    let delivery = Request::post(format!("/v1/sp/orders/{order}/delivery"), json!({"result": "accepted"}));
+    let delivery = delivery.with_key("deliver");
+    until("the delivery", TIMEOUT, async || province.send_as_sp(&sp, &delivery).await).await;
+    site.wait_for_eviction().await;
     for dir in ["node-1", "backups"].map(|name| province.dir.join(name)) {
         let has_snapshot = || files_below(&dir).keys().any(|path| path.to_string_lossy().contains("snapshot-"));
         until("a snapshot", TIMEOUT, async || has_snapshot().then_some(()).ok_or("none yet")).await;
@@ -187,8 +197,7 @@ async fn fixture_of_this_build_is_usable() {
     site.edit_config(|text| text.replace(SNAPSHOTS, "").replace(BACKUP_SNAPSHOTS, ""));
     let node = site.start(0);
     let cdr_file = province.send_ok("file", Request::post("/v1/cdr-files/close", json!({}))).await["name"].clone();
-    let change =
-        Request::put(format!("/v1/sps/{}/webhook", sp.as_str().expect("an id")), json!({"webhook_url": WEBHOOK_URL}));
+    let change = Request::put(format!("/v1/sps/{sp}/webhook"), json!({"webhook_url": WEBHOOK_URL}));
     let pending = province.send_ok("webhook", change.header("authorization", "Bearer dev-reviewer")).await;
     let statement = province.wait_for(&format!("/v1/accounts/{account}/statement"), "purchase").await;
     let last = province.wait_for("/v1/trial-balance", "log_index").await["log_index"].as_u64().expect("an index");

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use mpss_client::{Request, endpoints};
 use mpss_domain::sps::keys::SpKeyAlgorithm;
 use mpss_routing::http::{NodeLink, sockets};
-use mpss_secrets::message_signature::{Message, SignKey, Signature, Signer};
+use mpss_secrets::message_signature::{CONTENT_DIGEST, Message, SignKey, Signature, Signer, content_digest};
 use mpss_server::development::BuiltInUsers;
 use mpss_tests::fixture::{TIMEOUT, TestDir, plan, with_cluster};
 use mpss_tests::harness::{Harness, NewProduct, purchase};
@@ -21,6 +21,8 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use crate::init::{get, init_province, printed, run, serve};
+
+const SP_SECRET: [u8; 32] = [0x5a; 32];
 
 pub(crate) fn done(output: &Output) -> String {
     assert!(output.status.success(), "{}", printed(output));
@@ -104,26 +106,40 @@ impl Province {
         .await
     }
 
+    /// Registers the key with which [`Self::send_as_sp`] signs.
+    pub(crate) async fn register_sp_key(&self, sp: &str) {
+        self.send_ok("key", endpoints::set_sp_secret(sp, "k1", "hmac-sha256", &hex::encode(SP_SECRET))).await;
+    }
+
+    /// Sends a request once with the signature of `sp`, and returns the body of a successful response.
+    pub(crate) async fn send_as_sp(&self, sp: &str, request: &Request) -> Result<Value, String> {
+        let mut call = request.message(0);
+        let mut covered = vec!["@method", "@target-uri"];
+        if !call.body.is_empty() {
+            call.headers.push((CONTENT_DIGEST.to_owned(), content_digest(&call.body)));
+            covered.extend(["content-type", CONTENT_DIGEST, "idempotency-key"]);
+        }
+        let parse = |(name, value): &(String, String)| (name.parse().expect("a name"), value.parse().expect("a value"));
+        let headers: reqwest::header::HeaderMap = call.headers.iter().map(parse).collect();
+        let (path, query) = call.path.split_once('?').map_or((&*call.path, None), |(path, query)| (path, Some(query)));
+        let authority = self.url.trim_start_matches("http://");
+        let message = Message { method: &call.method, scheme: "http", authority, path, query, headers: &headers };
+        let now = SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
+        let signature = Signature { created_s: now.as_secs(), nonce: format!("{:022}", now.as_nanos()) };
+        let key = SignKey::new(SpKeyAlgorithm::HmacSha256, &SP_SECRET).expect("a key");
+        for (name, value) in &(Signer { key_id: format!("{sp}/k1"), key }).sign(&message, &covered, &signature) {
+            call.headers.push((name.to_string(), value.to_str().expect("ASCII").to_owned()));
+        }
+        let reply = sockets().send(&self.url, &call, TIMEOUT).await.map_err(|error| format!("{error:?}"))?;
+        let body: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+        if (200..300).contains(&reply.status) { Ok(body) } else { Err(body.to_string()) }
+    }
+
     /// Waits for an event of `sp` after number `after`, and returns its number.
     async fn next_event(&self, sp: &str, after: u64) -> u64 {
-        let key = SignKey::new(SpKeyAlgorithm::HmacSha256, &[0x5a; 32]).expect("a key");
-        let signer = Signer { key_id: format!("{sp}/k1"), key };
-        let path = "/v1/sp/events";
-        let query = format!("after={after}");
-        let headers = reqwest::header::HeaderMap::new();
-        let authority = self.url.trim_start_matches("http://");
-        let message =
-            Message { method: "GET", scheme: "http", authority, path, query: Some(&query), headers: &headers };
+        let request = Request::get(format!("/v1/sp/events?after={after}"));
         until("an event", TIMEOUT, async || {
-            let now = SystemTime::UNIX_EPOCH.elapsed().expect("after 1970");
-            let signature = Signature { created_s: now.as_secs(), nonce: format!("{:022}", now.as_nanos()) };
-            let mut request: Request = Request::get(format!("{path}?{query}"));
-            for (name, value) in &signer.sign(&message, &["@method", "@target-uri"], &signature) {
-                request = request.header(name.as_str(), value.to_str().expect("ASCII"));
-            }
-            let reply =
-                sockets().send(&self.url, &request.message(0), TIMEOUT).await.map_err(|error| format!("{error:?}"))?;
-            let page: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+            let page = self.send_as_sp(sp, &request).await?;
             page["events"][0]["number"].as_u64().ok_or_else(|| page.to_string())
         })
         .await
@@ -339,7 +355,7 @@ async fn restore_to_before_a_payout_neither_pays_again_nor_reuses_cdr_files() {
     province.send_ok("agreement", Request::put(format!("/v1/agreements/{payee}"), terms)).await;
     province.send_ok("account", Request::put(format!("/v1/sps/{sp}/payout-account"), &account)).await;
     province.send_ok("policy", Request::put("/v1/accounting-policy", json!({"custody_account": account}))).await;
-    province.send_ok("key", endpoints::set_sp_secret(&sp, "k1", "hmac-sha256", &"5a".repeat(32))).await;
+    province.register_sp_key(&sp).await;
     let sold_on = text(&province.send_ok("first-file", close_file()).await["day"]);
     nodes.iter().for_each(Process::kill);
 
