@@ -64,8 +64,9 @@ fn swarm_violates_no_property_and_its_link_faults_meet_requests() {
 #[test]
 fn rare_features_of_the_swarm_move_money() {
     for (seed, commands) in [
-        (16, &["CancelDraw"][..]),
-        (30, &["MigrateWallet", "MigrateWallets", "RecordLineEvent"]),
+        (9, &["RecordLineEvent"][..]),
+        (16, &["CancelDraw"]),
+        (30, &["MigrateWallet", "MigrateWallets"]),
         (45, &["ReleasePayouts", "BookLostPrepayment", "ReleaseCollection"]),
     ] {
         let output = simulate(&["sweep", "--counters", "--seeds", &format!("{seed}..{seed}"), "--require=money"]);
