@@ -238,23 +238,40 @@ pub(super) fn choose(
         }
         Err(failure) => return Err(failure),
     };
-    let describe = |dir: &PathBuf| {
-        let description = match read_end(dir) {
-            Err(_) => "cannot be read".to_owned(),
-            Ok(other) if other.entry < SKIPPED_ENTRIES => format!("has served, and {}", describe_end(other)),
-            Ok(other) => match verify(dir).map(|found| found.closed_at) {
-                Ok(None) => format!("has served, and {}", describe_end(other)),
-                Ok(Some(_)) => "was still closed".to_owned(),
-                Err(_) => "is of a restored group, and is damaged or lacks the requested point".to_owned(),
-            },
-        };
-        format!("  {} {description}\n", dir.display())
-    };
     Err(Failure::start(format!(
         "the newest source {doubt}. A closed group has only the transactions of its own source, so take the newest \
          source that has served, unless that one is lost:\n{}To choose, {NAME_ONE}",
-        dirs.iter().map(describe).collect::<String>()
+        describe_sources(&dirs, read_end, verify)
     )))
+}
+
+/// Returns a line for each of `dirs` that says whether its group has served, and until when.
+fn describe_sources(
+    dirs: &[PathBuf],
+    read_end: impl Fn(&Path) -> Result<LogEnd, Failure>,
+    verify: impl Fn(&Path) -> Result<BackupPosition, Failure>,
+) -> String {
+    let ends: Vec<_> = dirs.iter().map(|dir| read_end(dir).ok()).collect();
+    let may_be_empty = |end: LogEnd| {
+        let mut original = ends.iter().flatten().filter(|other| other.entry < SKIPPED_ENTRIES);
+        original.any(|other| other.entry > end.entry && end.at.ms_since(other.at) > SAME_GROUP_MS)
+    };
+    let describe = |dir: &Path, end: LogEnd| {
+        let ending = describe_end(end);
+        if may_be_empty(end) {
+            return format!("may be an empty province that was started without a restore; it {ending}");
+        }
+        match if end.entry < SKIPPED_ENTRIES { Ok(None) } else { verify(dir).map(|found| found.closed_at) } {
+            Ok(None) => format!("has served, and {ending}"),
+            // The point is only a limit, because the source of that restore may have been closed too.
+            Ok(Some(point)) => format!("was still closed; its own source was restored as of {point}"),
+            Err(_) => format!("cannot be verified, and has served only if you opened its restored group; it {ending}"),
+        }
+    };
+    let lines = dirs.iter().zip(&ends).map(|(dir, end)| {
+        format!("  {} {}\n", dir.display(), end.map_or_else(|| "cannot be read".to_owned(), |end| describe(dir, end)))
+    });
+    lines.collect()
 }
 
 fn describe_end(end: LogEnd) -> String {
@@ -418,10 +435,18 @@ mod tests {
             (("44-1-dead", 1, 9, 70), "cannot be read"),
             // Another restore of the same backup, which was opened and was lost at about the same time.
             (("44-7-a", 1, SKIPPED_ENTRIES + 900, 790), "has served, and ends at"),
-            (("44-7-bad", 1, SKIPPED_ENTRIES + 900, 300), "is of a restored group, and is damaged"),
+            (("44-7-bad", 1, SKIPPED_ENTRIES + 900, 300), "cannot be verified, and has served only if you opened"),
         ] {
             assert_refused(&[closed.as_slice(), &[other]].concat(), &format!("{} {description}", other.0));
         }
+    }
+
+    #[test]
+    fn list_of_sources_has_the_restore_point_and_marks_an_empty_province() {
+        let rows = [("44-7-c105ed", 2, SKIPPED_ENTRIES + 6, 900), ("44-1-a", 1, 90, 40), ("44-4-a", 1, 9, 400)];
+        assert_refused(&rows, "44-1-a has served");
+        assert_refused(&rows, "44-4-a may be an empty province");
+        assert_refused(&rows, &format!("restored as of {}", LogTime(50_000)));
     }
 
     #[test]
