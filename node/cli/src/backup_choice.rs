@@ -136,7 +136,7 @@ pub(super) fn rank(
     let Some((newest, end)) = ranked.first() else {
         return Err(Failure::start(format!("no source of the province's newest group can be read; {NAME_ONE}")));
     };
-    let is_longer = |other: &LogEnd| other.entry > end.entry && latest.ms_since(other.at) > SAME_GROUP_MS;
+    let is_longer = |other: &LogEnd| suggests_empty_start(LogEnd { at: latest, ..*end }, *other);
     if let Some((dir, _)) = ranked.iter().find(|(_, other)| first_of_group == 0 && is_longer(other)) {
         return Err(Failure::start(format!(
             "{} ends last, but has fewer entries than {}: its node may have been started without a restore; {NAME_ONE}",
@@ -155,6 +155,11 @@ pub(super) fn rank(
         )));
     }
     Ok(ranked)
+}
+
+/// Returns `true` if `end` is much later than `other` but has fewer entries, like a node started without a restore.
+fn suggests_empty_start(end: LogEnd, other: LogEnd) -> bool {
+    other.entry > end.entry && end.at.ms_since(other.at) > SAME_GROUP_MS
 }
 
 /// Checks that no damage hides newer entries than the first of the `ranked` sources has, unless `to` is an earlier point.
@@ -254,7 +259,7 @@ fn describe_sources(
     let ends: Vec<_> = dirs.iter().map(|dir| read_end(dir).ok()).collect();
     let may_be_empty = |end: LogEnd| {
         let mut original = ends.iter().flatten().filter(|other| other.entry < SKIPPED_ENTRIES);
-        original.any(|other| other.entry > end.entry && end.at.ms_since(other.at) > SAME_GROUP_MS)
+        original.any(|other| suggests_empty_start(end, *other))
     };
     let describe = |dir: &Path, end: LogEnd| {
         let ending = describe_end(end);
@@ -443,8 +448,16 @@ mod tests {
 
     #[test]
     fn list_of_sources_has_the_restore_point_and_marks_an_empty_province() {
-        let rows = [("44-7-c105ed", 2, SKIPPED_ENTRIES + 6, 900), ("44-1-a", 1, 90, 40), ("44-4-a", 1, 9, 400)];
+        let rows = [
+            ("44-7-c105ed", 2, SKIPPED_ENTRIES + 6, 900),
+            ("44-1-a", 1, 90, 140),
+            // Neither a sibling nor a restored group that has more entries and ends earlier makes a source empty.
+            ("44-2-a", 1, 89, 141),
+            ("44-8-a", 2, SKIPPED_ENTRIES + 3, 60),
+            ("44-4-a", 1, 9, 400),
+        ];
         assert_refused(&rows, "44-1-a has served");
+        assert_refused(&rows, "44-2-a has served");
         assert_refused(&rows, "44-4-a may be an empty province");
         assert_refused(&rows, &format!("restored as of {}", LogTime(50_000)));
     }
