@@ -451,7 +451,7 @@ impl ReplicaTasks {
 
     /// Spawns the tasks of [`crate::Replica::start_backup`].
     pub(crate) fn start_backup(&self, options: BackupOptions) -> watch::Receiver<u64> {
-        let (reached, progress) = watch::channel(0);
+        let reached = self.backup_progress.lock().reached.subscribe();
         let cipher = self.snapshots.disk.cipher();
         let writer = Arc::new(BackupWriter {
             options: BackupOptions { disk: mpss_runtime::with_cipher(options.disk, cipher), ..options },
@@ -468,7 +468,6 @@ impl ReplicaTasks {
             snapshots: self.snapshots.clone(),
             journal_store: self.journal_store.clone(),
             status: self.status.clone(),
-            reached,
             blobs: self.blobs.clone(),
             progress: self.backup_progress.clone(),
             target: Default::default(),
@@ -480,7 +479,7 @@ impl ReplicaTasks {
         let inputs = (writer, self.scrub.clone());
         self.scope
             .spawn_restarting("backup scrub", Thread::Own, inputs, |(writer, scrub)| backup::scrub::run(writer, scrub));
-        progress
+        reached
     }
 
     /// Implements [`crate::Replica::shutdown`].

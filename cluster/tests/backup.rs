@@ -658,6 +658,22 @@ async fn backup_that_starts_late_is_reported_until_it_has_caught_up() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn awaited_backup_has_every_applied_entry_before_its_next_round() {
+    let group = MemoryGroup::start(1).await;
+    let (replica, device) = (group.replica(group.leader().await), Device::default());
+    within("no backup to wait for", replica.wait_for_backup()).await;
+    drop(keep(&group, 1, &device));
+    let start = tokio::time::Instant::now();
+    for number in 0..5 {
+        let index = propose(replica, admit(&format!("sp {number}"))).await.index;
+        within("the backup", replica.wait_for_backup()).await;
+        assert!(check(&device.copy(), Point::Newest).await.expect("valid").entry >= index);
+    }
+    // Virtual time. A round is due only once a second.
+    assert!(start.elapsed() < Duration::from_secs(1), "{:?}", start.elapsed());
+}
+
+#[tokio::test(start_paused = true)]
 async fn requested_backup_has_everything_applied_and_keeps_older_restore_points() {
     let group = MemoryGroup::start(1).await;
     let (replica, device) = (group.replica(group.leader().await), Device::default());

@@ -1,8 +1,9 @@
-//! Progress of a replica's backup, for monitoring.
+//! Progress of a replica's backup, for monitoring and for the callers that wait for it.
 
 use std::time::Duration;
 
 use mpss_runtime::Clock;
+use tokio::sync::watch;
 
 /// Progress of a backup since the process started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,7 +29,9 @@ pub(crate) struct BackupProgress {
     pub(crate) log_copied_at: Option<Duration>,
     pub(crate) journal_copied_at: Option<Duration>,
     /// Index of the last entry in the backup.
-    pub(crate) index: u64,
+    pub(crate) reached: watch::Sender<u64>,
+    /// The highest index for which a caller of [`crate::Replica::wait_for_backup`] has waited.
+    pub(crate) awaited: watch::Sender<u64>,
     pub(crate) errors: u64,
     /// Log index that the newest request needs in a snapshot.
     pub(crate) requested_entry: u64,
@@ -42,7 +45,7 @@ impl BackupProgress {
         let (started_at, now) = (self.started_at?, clock.monotonic());
         let copied_at = self.log_copied_at.min(self.journal_copied_at);
         Some(BackupStatus {
-            lag_entries: applied.saturating_sub(self.index),
+            lag_entries: applied.saturating_sub(*self.reached.borrow()),
             age: copied_at.map(|at| now.saturating_sub(at)),
             errors: self.errors,
             stale_for: now.saturating_sub(copied_at.unwrap_or(started_at)),

@@ -28,7 +28,7 @@ use crate::snapshot::store::{self, SnapshotStore};
 use crate::stored::{Identity, LogIdRow};
 use crate::supported_versions::SupportedVersions;
 
-/// Poll interval for applied entries. This much is lost at worst if the whole group is lost.
+/// Poll interval for applied entries that no caller waits for. This much is lost at worst if the whole group is lost.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Backoff after an error.
 const BACKOFF: Duration = Duration::from_secs(10);
@@ -115,8 +115,6 @@ pub(crate) struct BackupWriter {
     pub(crate) journal_store: JournalStore,
     pub(crate) blobs: BlobStore,
     pub(crate) status: watch::Receiver<ReplicaStatus>,
-    /// Index of the last entry in the backup.
-    pub(crate) reached: watch::Sender<u64>,
     pub(crate) progress: Arc<parking_lot::Mutex<BackupProgress>>,
     pub(crate) target: OnceCell<Target>,
     /// The error of each task whose last round failed.
@@ -139,18 +137,35 @@ impl BackupWriter {
                 Err(error) if is_news => tracing::error!(?part, %error, "the backup failed; retrying every 10 s"),
                 _ => {}
             }
-            if part == Part::Blobs && result.is_ok() {
+            match part {
+                _ if result.is_err() => self.clock.sleep(BACKOFF).await,
+                Part::Log => self.until_log_is_due().await,
+                Part::Journal => self.clock.sleep(INTERVAL).await,
                 // The sender lives as long as `self`.
-                let _ = kept.changed().await;
-            } else {
-                self.clock.sleep(if result.is_ok() { INTERVAL } else { BACKOFF }).await;
+                Part::Blobs => _ = kept.changed().await,
             }
+        }
+    }
+
+    /// Waits for [`INTERVAL`], or until a caller waits for an applied entry that the backup lacks.
+    async fn until_log_is_due(&self) {
+        let reached = *self.progress.lock().reached.borrow();
+        let mut awaited = self.progress.lock().awaited.subscribe();
+        let mut status = self.status.clone();
+        let is_awaited = async {
+            // The status, which limits the copy, is published later than the state that the caller has read.
+            awaited.wait_for(|index| *index > reached).await.is_ok()
+                && status.wait_for(|status| status.applied > reached).await.is_ok()
+        };
+        tokio::select! {
+            biased;
+            true = is_awaited => {}
+            () = self.clock.sleep(INTERVAL) => {}
         }
     }
 
     fn record_round(&self, part: Part, is_ok: bool) {
         let mut progress = self.progress.lock();
-        progress.index = *self.reached.borrow();
         match part {
             _ if !is_ok => progress.errors += 1,
             Part::Log => progress.log_copied_at = Some(self.clock.monotonic()),
@@ -241,7 +256,7 @@ impl BackupWriter {
         if !is_complete {
             return Ok(Some(log.next));
         }
-        self.reached.send_replace(log.next - 1);
+        self.progress.lock().reached.send_replace(log.next - 1);
         Ok(None)
     }
 
@@ -359,15 +374,18 @@ impl BackupWriter {
     ) -> io::Result<()> {
         let work = write_snapshot(target.disk.clone(), last, snapshot.clone(), self.snapshots.supported_versions);
         let mut writing = Box::pin(self.scope.on_dedicated("backup snapshot", work));
+        let mut is_current = true;
         let written = loop {
             tokio::select! {
                 biased;
                 written = &mut writing => break written,
-                () = self.clock.sleep(INTERVAL) => {}
+                () = self.until_log_is_due(), if is_current => {}
+                () = self.clock.sleep(INTERVAL), if !is_current => {}
             }
             // The next round reports an error. Returning now would leave the copy running.
             let log = target.manifest().await.open_log();
-            if matches!(self.append_applied(target, log).await, Ok(None)) {
+            is_current = matches!(self.append_applied(target, log).await, Ok(None));
+            if is_current {
                 self.record_round(Part::Log, true);
             }
         };

@@ -405,9 +405,25 @@ impl Replica {
         self.inner.start_backup(options)
     }
 
-    /// Declares that a backup is configured, so that it becomes stale if it never starts.
+    /// Declares that a backup is configured, so that it becomes stale, and is waited for, even if it never starts.
     pub fn expect_backup(&self) {
         self.inner.backup_progress.lock().started_at.get_or_insert(self.inner.clock.monotonic());
+    }
+
+    /// Has the backup copy the log at once, and waits until it has every entry that this replica has applied. Waits for
+    /// as long as the backup fails, and not at all if this replica has no backup.
+    pub async fn wait_for_backup(&self) {
+        let index = self.read(State::index);
+        let mut reached = {
+            let progress = self.inner.backup_progress.lock();
+            if progress.started_at.is_none() {
+                return;
+            }
+            progress.awaited.send_modify(|awaited| *awaited = index.max(*awaited));
+            progress.reached.subscribe()
+        };
+        // The sender lives as long as `self`.
+        let _ = reached.wait_for(|reached| *reached >= index).await;
     }
 
     /// Requests a snapshot of everything that is applied, and its copy in the backup. Returns the log index that
