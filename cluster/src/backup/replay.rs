@@ -110,6 +110,15 @@ impl Replay {
         }
     }
 
+    /// Returns `true` if the state has applied an entry after `point`.
+    pub(super) fn is_after(&self, point: Point) -> bool {
+        match point {
+            Point::Newest => false,
+            Point::Entry(index) => self.last.index > index,
+            Point::Time(at) => self.state.now() > at,
+        }
+    }
+
     pub(super) fn position(&self) -> BackupPosition {
         BackupPosition::by(&self.state, self.last.index)
     }

@@ -2,7 +2,7 @@
 //!
 //! All initial members get the same state, last entry and group id, so they elect a leader as after a power failure.
 //! The group id is derived from the initial members and the state, so replicas of the lost group and members restored
-//! to a different point are rejected.
+//! to a different point, or with different discarded credits, are rejected.
 
 use std::io;
 use std::path::Path;
@@ -18,6 +18,7 @@ use super::inspection::{self, Tolerance};
 use super::position::{BackupPosition, OnProgress, Point};
 use super::replay::Refill;
 use super::source::Source;
+use super::tail::Tail;
 use crate::identity;
 use crate::journal::RECORDS_DIR;
 use crate::journal::files::RecordFiles;
@@ -70,6 +71,8 @@ pub(super) async fn restore(
         return Err(BackupError::Incompatible(format!("replica {} is not one of the initial members", options.node)));
     }
     let tolerance = if is_planted(Mutant::RejectedSourceRestored) { Tolerance::Loss } else { tolerance };
+    // First, so that only one state is in memory at a time.
+    let tail = Tail::read(&source, to, on_progress).await;
     let (replayed, tolerated) = inspection::approve(&source, to, tolerance, on_progress).await?;
     let (position, journal_offset) = (replayed.position(), replayed.encoder.end());
     let (mut state, reached) = (replayed.state, position.entry);
@@ -92,6 +95,7 @@ pub(super) async fn restore(
         return Err(BackupError::Damaged { file: "the source".to_owned(), reason });
     }
     prepare_restore(&mut state);
+    tail.rollback.carry_credits(&mut state);
     gate::close(&mut state);
 
     let first = *options.initial_members.keys().next().expect("this replica is one");
@@ -117,14 +121,12 @@ pub(super) async fn restore(
     snapshots.rename(&written.name, &store::name(Some(last))).await.map_err(io())?;
     snapshots.sync_dir().await.map_err(io())?;
     votes.write(VoteRow { term: last.term, node: last.node, committed: false }).await.map_err(io())?;
-    disks::write_restored_group(&env.disk, options, &position).await.map_err(io())?;
+    disks::write_restored_group(&env.disk, options, &position, tail.rollback.credits()).await.map_err(io())?;
     identity::create(&env.disk, &env.random, options).await.map_err(io())?;
     env.disk.remove(MARKER).await.map_err(io())?;
     env.disk.sync_dir().await.map_err(io())?;
     VersionMark::new(env.disk.clone()).raise(state.version()).await;
-    drop(state);
-    let rolled_back = super::tail::describe(&source, reached, on_progress).await;
-    Ok(RestoreReport { position, tolerated, rolled_back })
+    Ok(RestoreReport { position, tolerated, rolled_back: tail.lines() })
 }
 
 /// Returns `true` if `disk` is empty or holds only an unfinished restore.

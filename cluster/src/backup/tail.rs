@@ -1,4 +1,4 @@
-//! Replays the entries after a restore point, so that a restore can list what it rolls back.
+//! Replays the entries after a restore point, so that a restore knows what it rolls back.
 
 use mpss_domain::restore::rollback::Rollback;
 
@@ -7,30 +7,45 @@ use super::position::{OnProgress, Point};
 use super::replay::Replay;
 use super::source::Source;
 
-/// Describes the entries of `source` after log index `after`, as lines of text.
-pub(super) async fn describe(source: &Source, after: u64, on_progress: &mut OnProgress<'_>) -> Vec<String> {
-    let mut rollback = Rollback::default();
-    // An entry that stops every replica may be the reason for the restore, so an error only ends the list.
-    let result = replay_tail(source, after, &mut rollback, on_progress).await;
-    let mut lines = rollback.lines();
-    lines.extend(result.err().map(|error| format!("  this list is incomplete: {error}")));
-    lines
+/// What a source has after a restore point.
+pub(super) struct Tail {
+    pub(super) rollback: Rollback,
+    /// An entry that stops every replica may be the reason for the restore, so an error only ends the tail.
+    error: Option<BackupError>,
+}
+
+impl Tail {
+    pub(super) async fn read(source: &Source, point: Point, on_progress: &mut OnProgress<'_>) -> Self {
+        let mut rollback = Rollback::default();
+        let error = Box::pin(replay_tail(source, point, &mut rollback, on_progress)).await.err();
+        Self { rollback, error }
+    }
+
+    /// Describes the entries, as lines of text.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let mut lines = self.rollback.lines();
+        lines.extend(self.error.as_ref().map(|error| format!("  this list is incomplete: {error}")));
+        lines
+    }
 }
 
 async fn replay_tail(
     source: &Source,
-    after: u64,
+    point: Point,
     rollback: &mut Rollback,
     on_progress: &mut OnProgress<'_>,
 ) -> Result<(), BackupError> {
-    if source.last_entry == Some(after) {
+    if point == Point::Newest || source.last_entry.is_some_and(|last| point == Point::Entry(last)) {
         return Ok(());
     }
-    let mut replay = Replay::before(source, Point::Entry(after)).await?;
+    let mut replay = Replay::before(source, point).await?;
+    *rollback = Rollback::after(&replay.state);
     while let Some(frames) = replay.step(Point::Newest, on_progress).await? {
-        if replay.last.index > after {
+        if replay.is_after(point) {
             let records = frames.iter().filter_map(|frame| frame.decrypt(source.disk.cipher()).ok()?.all().ok());
-            rollback.add(replay.last.index, replay.state.now(), records.flatten().collect());
+            rollback.add(replay.last.index, &replay.state, records.flatten().collect());
+        } else {
+            *rollback = Rollback::after(&replay.state);
         }
     }
     if replay.has_reached(source, Point::Newest) {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use mpss_domain::ProvinceId;
+use mpss_domain::restore::discarded::DiscardedCredits;
 use mpss_runtime::Disk;
 use parking_lot::RwLock;
 use tokio::sync::mpsc;
@@ -52,8 +53,9 @@ pub(crate) async fn write_restored_group(
     disk: &Arc<dyn Disk>,
     options: &ReplicaOptions,
     restored: &BackupPosition,
+    credits: &DiscardedCredits,
 ) -> io::Result<()> {
-    let bytes = codec::encode(&(options.province, &options.initial_members, restored.entry, restored.digest));
+    let bytes = codec::encode(&(options.province, &options.initial_members, restored.entry, restored.digest, credits));
     let known = KnownDisks { group: xxhash_rust::xxh3::xxh3_64(&bytes).max(1), disks: BTreeMap::new() };
     framed_file::write(disk, FILE, &known).await
 }

@@ -147,7 +147,7 @@ fn begin_transfer(state: &mut State, transfer: Transfer, payer: &Payer, local_pa
         account.available
     });
     // Only a wallet at the UPP passes the checks without the funds in its row.
-    if available < amount {
+    if available - state.discarded_withdrawals(payer.id) < amount {
         state.accounts.update(payer.id, |account| account.open_orders += 1);
         state.accounts.transfers.insert(id, Transfer { status: TransferStatus::Debiting, ..transfer });
         sweep::begin(state, payer.permit, id, payer.id, CallStep::Hold, amount);

@@ -28,7 +28,7 @@ named_enum! {
         Limits "limits",
         /// The spending limit of the person's real-name tier allows the amount.
         Spending "spending",
-        /// The wallet or the prize pool has the amount. A top-up with an unresolved chargeback does not count.
+        /// The wallet or the prize pool has the amount. An unresolved chargeback or a discarded withdrawal reduces it.
         Funds "funds",
         /// Neither a loss report nor a recent password reset restricts the subscriber.
         Recovery "recovery",

@@ -191,9 +191,11 @@ fn check_spending(state: &State, party: Party<'_>, amount: Money) -> Result<(), 
 }
 
 fn check_funds(state: &State, party: Party<'_>, amount: Money) -> Result<(), Refusal> {
-    // The bank has already returned a charged-back top-up to the cardholder.
+    // The owner already has the money of a charged-back top-up, and of a withdrawal that a restore has discarded.
     let amount = match party.account() {
-        Some(wallet) if amount.is_positive() => amount + charged_back_top_ups(state, wallet.id),
+        Some(wallet) if amount.is_positive() => {
+            amount + charged_back_top_ups(state, wallet.id) + state.discarded_withdrawals(wallet.id)
+        }
         _ => amount,
     };
     match party {

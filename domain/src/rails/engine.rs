@@ -18,6 +18,7 @@ use crate::accounting::balancing::queries::{charged_back_top_ups, failed_capture
 use crate::accounting::balancing::{chargebacks, refunds};
 use crate::accounting::events as accounting;
 use crate::base::ids::{CallId, DifferenceId, RailName};
+use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::controls::step::{MovementRequest, Party};
 use crate::controls::{MovementKind, Permit};
@@ -25,8 +26,8 @@ use crate::partners::admission;
 use crate::rails::call::{Call, CallReport, CallResult, CallStep, Phase, Subject};
 use crate::rails::subjects::{self, CallOutcome};
 use crate::rails::{self, QueryMode, abandon, ocs};
-use crate::restore::credits;
 use crate::restore::lost_refunds::{self, LostRefund, LostRefundLines};
+use crate::restore::{credits, discarded};
 use crate::state::State;
 use crate::state::journal::JournalBody;
 use crate::state::outcome::Outcome;
@@ -63,6 +64,7 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             Phase::Ready if state.is_refund_held(call) && !credits::is_to_withhold(state, call) => postpone(state, id),
             Phase::Ready if let Some(evidence) = lost_lines.evidence_of(state, call) => match evidence {
                 LostRefund::Certain(lines) => offset_lost_refunds(state, id, &lines),
+                LostRefund::Discarded => approve_unsent(state, id),
                 // Staff could not pay the part that a chargeback leaves, so the call waits until they resolve the line.
                 LostRefund::Possible if chargebacks::is_charged_back(state, call) => postpone(state, id),
                 LostRefund::Possible => abandon_now(state, id),
@@ -85,9 +87,11 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
     Outcome::Done
 }
 
-/// Returns `true` for a call from before a restore whose provider would not recognize it as a repeat.
+/// Returns `true` for a call from before a restore that a discarded entry has sent, or whose provider would not recognize
+/// it as a repeat.
 fn may_have_been_sent_by_lost_group(state: &State, call: &Call) -> bool {
-    !call.rail.profile().detects_repeats && !call.step.is_authorization() && state.precedes_restore(call.keys.at)
+    state.restore.discarded.has_sent(call.id)
+        || !call.rail.profile().detects_repeats && !call.step.is_authorization() && state.precedes_restore(call.keys.at)
 }
 
 /// Treats a call as sent without a response at some time since it was created.
@@ -114,17 +118,7 @@ fn postpone(state: &mut State, id: CallId) {
 fn withhold(state: &mut State, id: CallId) {
     let call = state.call(id).expect("the caller has found it").clone();
     let remainder = chargebacks::remainder(state, &call);
-    if remainder.is_positive() {
-        rails::calls::add_call(
-            state,
-            Permit::COMPENSATION,
-            call.rail,
-            CallStep::Refund,
-            call.subject,
-            remainder,
-            call.original,
-        );
-    }
+    add_remainder(state, call, remainder);
     rails::calls::change_call(state, id, |state, call| {
         call.amount -= remainder;
         send(state, call);
@@ -133,6 +127,29 @@ fn withhold(state: &mut State, id: CallId) {
     if let Some(item) = state.doubt_of(id).map(|row| row.id) {
         chargebacks::link(state, item);
         chargebacks::offset(state, item);
+    }
+}
+
+/// Approves a void or refund without transmission, up to the amount that a discarded one has paid. A second call refunds
+/// the remainder.
+fn approve_unsent(state: &mut State, id: CallId) {
+    let call = state.call(id).expect("the caller has found it").clone();
+    let paid = discarded::take_refund(state, &call, call.amount).expect("the caller has found it");
+    let remainder = call.amount - paid.amount;
+    add_remainder(state, call, remainder);
+    rails::calls::change_call(state, id, |_, call| {
+        call.amount = paid.amount;
+        call.phase = Phase::Sent;
+        call.first_sent_at = paid.sent_at;
+    });
+    record_result(state, id, &CallResult::Approved { reference: paid.reference });
+}
+
+/// Adds a refund for the part of a void or refund that `call` will not return, if there is one.
+fn add_remainder(state: &mut State, call: Call, remainder: Money) {
+    if remainder.is_positive() {
+        let Call { rail, subject, original, .. } = call;
+        rails::calls::add_call(state, Permit::COMPENSATION, rail, CallStep::Refund, subject, remainder, original);
     }
 }
 

@@ -181,7 +181,7 @@ pub(crate) fn is_credit_of_lost_period(state: &State, row: &Difference) -> bool 
 ///
 /// # Errors
 /// [`Refusal::LostPeriodUnreconciled`] while a provider's file of the lost period is not matched, or has an unresolved
-/// credit of the same amount.
+/// credit of the same amount or with the same reference.
 pub(crate) fn check_not_paid_by_lost_group(
     state: &State,
     row: &Difference,
@@ -211,7 +211,16 @@ pub(crate) fn check_not_paid_by_lost_group(
         };
         are_files_matched(state, hold, party, days.clone()) && !state.open_differences().any(is_payment)
     };
-    if holds.all(is_reconciled) { Ok(()) } else { Err(Refusal::LostPeriodUnreconciled) }
+    // A refund that has taken the place of a discarded one has that call's reference. Its line may be of any day.
+    let adopted = case.map(|case| &case.call).filter(|call| call.sent == 0 && !call.reference.is_empty());
+    let is_listed = adopted.is_some_and(|call| {
+        let has_reference =
+            |line: &Difference| line.theirs.as_ref().is_some_and(|side| side.their_id == call.reference);
+        state.open_differences().any(|line| {
+            line.counterparty == *party && line.fen.is_negative() && line.claim_due.is_none() && has_reference(line)
+        })
+    });
+    if !is_listed && holds.all(is_reconciled) { Ok(()) } else { Err(Refusal::LostPeriodUnreconciled) }
 }
 
 fn is_lost_credit(state: &State, row: &Difference) -> bool {

@@ -11,6 +11,7 @@ use crate::base::money::Money;
 use crate::cold::pins;
 use crate::rails::call::{Call, Subject};
 use crate::rails::{calls, payment_calls};
+use crate::restore::discarded;
 use crate::restore::held_refunds::{key_of, released_holds_of};
 use crate::restore::lines::is_lost_refund;
 use crate::state::State;
@@ -20,6 +21,8 @@ use crate::state::journal::PostingReason;
 pub(crate) enum LostRefund {
     /// These lines name its payment, or have its amount and its subscriber. Those with its amount come first.
     Certain(Vec<DifferenceId>),
+    /// No line is certainly its own, but a discarded log entry shows an approved refund of its payment.
+    Discarded,
     /// A line may be its own, but names no subscriber or has no item to offset.
     Possible,
 }
@@ -32,7 +35,10 @@ pub(crate) struct LostRefundLines(OnceCell<Vec<(DifferenceId, Option<Subject>)>>
 impl LostRefundLines {
     /// Returns the evidence that the lost group has made `call`, if there is any.
     pub(crate) fn evidence_of(&self, state: &State, call: &Call) -> Option<LostRefund> {
-        released_holds_of(state, call).next()?;
+        let discarded = discarded::has_refund_for(state, call).then_some(LostRefund::Discarded);
+        if released_holds_of(state, call).next().is_none() {
+            return discarded;
+        }
         let lines = self.0.get_or_init(|| {
             let open = state.open_differences().filter(|row| row.claim_due.is_none() && is_lost_refund(state, row));
             open.map(|row| (row.id, subject_of(state, row))).collect()
@@ -66,7 +72,7 @@ impl LostRefundLines {
             }
         }
         if certain.is_empty() {
-            return is_possible.then_some(LostRefund::Possible);
+            return discarded.or(is_possible.then_some(LostRefund::Possible));
         }
         certain.sort_by_key(|row| !has_amount(row));
         Some(LostRefund::Certain(certain.into_iter().map(|row| row.id).collect()))
@@ -105,6 +111,7 @@ pub(crate) fn offset(state: &mut State, refund: CallId, lines: &[DifferenceId]) 
     let unpaid = state.doubt_of(refund).expect("just found").item;
     let Some(mut case) = doubt.case.filter(|_| unpaid < doubt.item) else { return };
     case.call.amount = doubt.item - unpaid;
+    discarded::forget_refunds(state, &case.call);
     let reason = PostingReason::Parked(lines[0]);
     payment_calls::journal_with_statement(state, case.call.account, reason, Vec::new(), case.call.amount);
     refunds::record_return(state, &case, doubt.order, lines[0]);

@@ -12,6 +12,7 @@
 mod booking;
 pub mod credits;
 pub(crate) mod debt;
+pub mod discarded;
 pub mod fence;
 mod files;
 pub mod gate;
@@ -33,6 +34,7 @@ use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::fulfilment::pin_cards::card::CardSerial;
+use crate::restore::discarded::DiscardedCredits;
 
 /// The numbers of a sequence that restores have skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,6 +123,7 @@ pub(crate) struct RestoreRows {
     pub(crate) sp_events: Table<SpId, SkippedNumbers, 32>,
     /// The start of the hold, while a release has begun and has not deducted all debts.
     pub(crate) partly_released: Option<LogTime>,
+    pub(crate) discarded: DiscardedCredits,
 }
 
 impl RestoreRows {

@@ -8,7 +8,9 @@ use crate::base::ids::SettlementId;
 use crate::base::money::Money;
 use crate::base::time::LogTime;
 use crate::orders::OrderEvent;
+use crate::restore::discarded::DiscardedCredits;
 use crate::staff::Permission;
+use crate::state::State;
 use crate::state::journal::{JournalBody, JournalRecord};
 
 /// What happened after a restore point, as far as the source of the restore shows it.
@@ -24,12 +26,22 @@ pub struct Rollback {
     payouts: BTreeMap<u64, Settlement>,
     /// One line for each change that may have withdrawn access.
     access_changes: Vec<String>,
+    /// Serial number of the newest call at the restore point.
+    last_serial: u64,
+    credits: DiscardedCredits,
 }
 
 impl Rollback {
-    /// Adds the next log entry, with its log time and its journal records.
-    pub fn add(&mut self, index: u64, at: LogTime, journal: Vec<JournalRecord>) {
-        self.entries.get_or_insert([(index, at); 2])[1] = (index, at);
+    /// Returns an empty summary for a restore to `point`.
+    #[must_use]
+    pub fn after(point: &State) -> Self {
+        Self { last_serial: point.rails.last_serial, ..Self::default() }
+    }
+
+    /// Adds the next log entry, with the state after it and its journal records.
+    pub fn add(&mut self, index: u64, state: &State, journal: Vec<JournalRecord>) {
+        let entry = (index, state.now);
+        self.entries.get_or_insert([entry; 2])[1] = entry;
         for record in journal {
             match record.body {
                 JournalBody::OrderMoved { event: OrderEvent::Created, .. } => self.orders += 1,
@@ -44,6 +56,9 @@ impl Rollback {
                     *count += 1;
                     *total += cdr.amount;
                 }
+                JournalBody::CallMoved { call, .. } if let Some(call) = state.call(call) => {
+                    self.credits.observe(state, call, self.last_serial);
+                }
                 JournalBody::CdrFileClosed(file) => self.files.push(*file),
                 JournalBody::SettledFor(row) => {
                     if let (SettlementStatus::Instructed, Some(reference)) = (row.status, row.payout_reference) {
@@ -55,6 +70,17 @@ impl Rollback {
                 _ => {}
             }
         }
+    }
+
+    /// Returns the credits to subscribers that were sent after the restore point.
+    #[must_use]
+    pub const fn credits(&self) -> &DiscardedCredits {
+        &self.credits
+    }
+
+    /// Records these credits in the restored state, so that it does not pay them again.
+    pub fn carry_credits(&self, restored: &mut State) {
+        restored.restore.discarded.extend(&self.credits);
     }
 
     /// Returns the summary as lines of text, with amounts in yuan.
@@ -72,6 +98,7 @@ impl Rollback {
         lines.extend(
             self.cdrs.iter().map(|(description, (count, total))| format!("  {description}: {count}, {total} yuan")),
         );
+        lines.extend(self.credits.lines());
         lines.extend(
             self.files
                 .iter()

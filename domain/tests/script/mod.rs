@@ -220,7 +220,7 @@ impl Runner {
             "advance" => self.at = self.at.plus_ms(duration_ms(parsed.name(0)?)?),
             "backup" => self.back_up(),
             "crowd" => self.backup.crowding = Some(restore::filler(accounting::number(parsed.name(0)?)?)),
-            "restore" => self.restore()?,
+            "restore" => self.restore(&parsed)?,
             "close-gate" => mpss_domain::restore::gate::close(&mut self.state),
             "mutant" => Mutant::from_name(parsed.name(0)?).ok_or("no such mutant")?.plant(),
             "fenced" => self.see_fenced()?,

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! backup     restore     fenced      the newest numbers are above those of every lost group
+//! restore earlier                    the backup has everything, and the restore discards what follows `backup`
 //! release-payouts [4426112400000001/shop/10.00 …] [without=1,2] [credits=x1/18900000003/7.00,…]
 //! crowd 24000                        the next command follows this many records in its log entry
 //! ```
@@ -10,6 +11,7 @@ use mpss_domain::audit::events::{AuditEvent, RecordAuditEvents};
 use mpss_domain::restore::credits::LostCredit;
 use mpss_domain::restore::fence::prepare_restore;
 use mpss_domain::restore::release::{LostPayout, ReleasePayouts};
+use mpss_domain::restore::rollback::Rollback;
 use mpss_domain::{Command, CommandEnvelope, EffectId, State};
 
 use super::Runner;
@@ -55,13 +57,18 @@ impl Runner {
         self.backup.saved = Some((self.state.clone(), self.journal.len()));
     }
 
-    pub(super) fn restore(&mut self) -> Result<(), String> {
+    pub(super) fn restore(&mut self, step: &ScriptStep<'_>) -> Result<(), String> {
         let (state, records) = self.backup.saved.clone().ok_or("there is no backup")?;
         self.backup.lost.push(newest_numbers(&self.state));
         self.backup.is_restored = true;
+        let mut rollback = Rollback::after(&state);
+        let discarded = self.journal.split_off(records);
+        if step.names.contains(&"earlier") {
+            rollback.add(self.state.index(), &self.state, discarded);
+        }
         self.state = state;
         prepare_restore(&mut self.state);
-        self.journal.truncate(records);
+        rollback.carry_credits(&mut self.state);
         for (sp, events) in &mut self.sp_events {
             events.truncate(self.state.last_sp_event(*sp) as usize);
         }

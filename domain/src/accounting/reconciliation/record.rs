@@ -19,6 +19,7 @@ use crate::base::money::Money;
 use crate::base::refusal::Refusal;
 use crate::corporate::differences;
 use crate::ledger::LedgerAccount;
+use crate::restore::discarded;
 use crate::state::State;
 use crate::state::journal::PostingReason;
 use crate::state::outcome::Outcome;
@@ -143,6 +144,7 @@ fn differs(state: &mut State, run: &Run, found: &FoundDifference, parks: bool) -
             ours.their_id.clone_from(&case.call.reference);
         }
     });
+    discarded::identify_line(state, run, id);
     // A seller's surplus increases the amount that we owe.
     let credit = if run.counterparty.is_seller() { -found.fen } else { found.fen };
     suspense::park(state, id, if parks { credit } else { Money::ZERO });
