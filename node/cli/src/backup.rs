@@ -44,7 +44,6 @@ pub fn start_backup(context: &Context) -> Option<PathBuf> {
     let dir = mpss_core::context::backup_dir(settings, replica);
     let (snapshot_interval, snapshots_retained) =
         (settings.backup.snapshot_interval(), settings.backup.snapshots_retained);
-    replica.expect_backup();
     // The backup's own tasks outlive a restart of this one.
     let inputs = (replica.clone(), dir.clone(), Arc::new(tokio::sync::OnceCell::new()));
     let watcher = context.env.supervisor.restarting_with("backup directory", inputs, move |(replica, path, started)| async move {

@@ -282,6 +282,10 @@ pub async fn context(
     let service_levels = Recorder::new(Box::pin(load(&*env.disk)).await);
     let observer = service_levels.observer(external.observer.clone());
     let replica = Replica::start_observed(options, env.clone(), fatal, observer).await?;
+    // The leader's workers may start before the backup does, and must wait for it.
+    if !settings.backup.dir.is_empty() {
+        replica.expect_backup();
+    }
     // From here on, all components use the group's clock.
     let env = Env { clock: replica.clock(), ..env };
     let number = settings.node.number;

@@ -6,7 +6,8 @@
 //!                   └─▶ superseded, abandoned, not due: nothing
 //! ```
 //!
-//! A call is logged as sent before transmission, so that the next leader knows that it may have taken effect.
+//! A call is logged as sent before transmission, so that the next leader knows that it may have taken effect. A credit
+//! also waits until the backup has that mark, so that a restored group knows it too.
 
 use std::sync::Arc;
 
@@ -71,8 +72,8 @@ impl Step<'_> {
         let span = Span::child(Operation::RailCall(rail, operation));
         let response = match self.context.rails.of(rail) {
             Some(gateway) if is_query => in_span(span.as_ref(), gateway.query(&request)).await,
-            Some(gateway) => in_span(span.as_ref(), gateway.send(&request)).await,
-            None => CallResult::NotSent,
+            Some(gateway) if self.may_send(&request).await => in_span(span.as_ref(), gateway.send(&request)).await,
+            _ => CallResult::NotSent,
         };
         drop(place);
         let response = match response {
@@ -101,6 +102,22 @@ impl Step<'_> {
             .increment(1);
         self.calls.results.record(CallReport { call: id, result: response }).await?;
         Ok(())
+    }
+
+    /// Returns `false` for a credit if the backup does not get its first mark as sent within half of the call's timeout.
+    /// A restored group would take that call for unsent, and could decline it and return its money.
+    async fn may_send(&self, request: &RailRequest) -> bool {
+        let call = &request.call;
+        // The step has waited for the marks of earlier attempts. A deferral withdraws them.
+        let is_first = call.sent == 1 || call.is_sent_once();
+        if !call.step.is_credit() || !is_first {
+            return true;
+        }
+        tokio::select! {
+            biased;
+            () = self.context.replica.wait_for_backup() => true,
+            () = self.context.env.clock.sleep(request.timeout() / 2) => false,
+        }
     }
 }
 

@@ -10,6 +10,9 @@
 //!
 //! The worker tracks only which rows are in flight. It, or the leader, may crash between any two steps: the successor
 //! finds the row and resends with the same ids, and the other province returns its original response.
+//!
+//! An effect that pays money out is sent only when the leader's backup has it, so that a restored group knows its ids
+//! too (decision 0010). Such effects have their own lanes, because they wait while the backup fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -62,6 +65,8 @@ enum Kind {
     Confirm,
     /// Store-and-forward messages.
     Forward,
+    /// Refunds to the subscribers of another province.
+    Refund,
     /// Transfers and prizes, which may wait for the other province's quota.
     Credit,
     /// Webhooks to one bank.
@@ -70,12 +75,27 @@ enum Kind {
     UppWebhook,
     /// A hold or a debit that a subscriber waits for.
     AwaitedCall(RailName),
-    /// Any other call that is due immediately.
-    Call(RailName),
-    /// A call that is scheduled for later.
-    CallLater(RailName),
+    /// Any other call of a subscriber.
+    Call { rail: RailName, is_later: bool, is_credit: bool },
     /// A corporate call. These come in monthly bursts, and must not delay calls that a subscriber waits for.
-    CorporateCall { rail: RailName, is_later: bool },
+    CorporateCall { rail: RailName, is_later: bool, is_credit: bool },
+}
+
+impl Kind {
+    /// Returns `true` if the work pays money out under an id that only this group's log has.
+    const fn pays_out(self) -> bool {
+        match self {
+            Self::Refund | Self::Credit => true,
+            Self::Call { is_credit, .. } | Self::CorporateCall { is_credit, .. } => is_credit,
+            // A reversal has the id of its payment, so the home province recognizes that of a restored group.
+            Self::Resolve
+            | Self::Confirm
+            | Self::Forward
+            | Self::BankWebhook(_)
+            | Self::UppWebhook
+            | Self::AwaitedCall(_) => false,
+        }
+    }
 }
 
 /// The destination province and the kind of work.
@@ -238,12 +258,12 @@ impl WorkerState {
     /// Returns the maximum number of concurrent steps in a lane.
     fn running_max(&self, kind: Kind) -> usize {
         match kind {
-            Kind::Resolve | Kind::Confirm | Kind::Forward | Kind::Credit => {
+            Kind::Resolve | Kind::Confirm | Kind::Forward | Kind::Refund | Kind::Credit => {
                 self.context.settings.dispatch.in_flight_max
             }
             Kind::BankWebhook(_) | Kind::UppWebhook => RUNNING_WEBHOOKS_MAX,
             // A step that records its result has left the window.
-            Kind::AwaitedCall(rail) | Kind::Call(rail) | Kind::CallLater(rail) => 2 * self.calls.window_size(rail),
+            Kind::AwaitedCall(rail) | Kind::Call { rail, .. } => 2 * self.calls.window_size(rail),
             Kind::CorporateCall { rail: RailName::Communication, .. } => RUNNING_BILL_CREDITS_MAX,
             Kind::CorporateCall { .. } => RUNNING_CORPORATE_BANK_CALLS_MAX,
         }

@@ -81,8 +81,8 @@ pub(super) fn lane_of(state: &State, row: &EffectRow) -> Option<LaneKey> {
     match row.effect {
         Effect::ResolvePayment { home, .. } => Some((home, Kind::Resolve)),
         Effect::RequestConfirmation { home, .. } => Some((home, Kind::Confirm)),
+        Effect::RefundPayment { home, .. } => Some((home, Kind::Refund)),
         Effect::ReversePayment { home, .. }
-        | Effect::RefundPayment { home, .. }
         | Effect::CapturePayment { home, .. }
         | Effect::ReportDispute { home, .. } => Some((home, Kind::Forward)),
         Effect::ReportChargeback { serving, .. } => Some((serving, Kind::Forward)),
@@ -90,14 +90,17 @@ pub(super) fn lane_of(state: &State, row: &EffectRow) -> Option<LaneKey> {
             Some((here, Kind::BankWebhook(bank_name)))
         }
         Effect::NotifyUpp { .. } => Some((here, Kind::UppWebhook)),
-        Effect::Call { call, rail } if state.call(call).is_some_and(|call| call.subject.is_corporate()) => {
-            Some((here, Kind::CorporateCall { rail, is_later: row.not_before > row.at }))
+        Effect::Call { call, rail } => {
+            let call = state.call(call);
+            let is_later = row.not_before > row.at;
+            let is_credit = call.is_some_and(|call| call.step.is_credit());
+            let kind = match call {
+                Some(call) if call.subject.is_corporate() => Kind::CorporateCall { rail, is_later, is_credit },
+                Some(call) if call.is_awaited() && !is_later => Kind::AwaitedCall(rail),
+                _ => Kind::Call { rail, is_later, is_credit },
+            };
+            Some((here, kind))
         }
-        Effect::Call { rail, .. } if row.not_before > row.at => Some((here, Kind::CallLater(rail))),
-        Effect::Call { call, rail } if state.call(call).is_some_and(|call| call.is_awaited()) => {
-            Some((here, Kind::AwaitedCall(rail)))
-        }
-        Effect::Call { rail, .. } => Some((here, Kind::Call(rail))),
         Effect::CreditTransfer { payee_home: home, .. } | Effect::CreditAward { home, .. } => {
             Some((home, Kind::Credit))
         }
@@ -113,6 +116,10 @@ pub(super) async fn step(
     lane: Lane,
     row: &EffectRow,
 ) -> WorkerMessage {
+    let Lane((_, kind)) = lane;
+    if kind.pays_out() {
+        context.replica.wait_for_backup().await;
+    }
     let exchange = context.dispatch.exchange(context.replica.read(|state| note_of(state, &row.effect)));
     let driver = Step { context, leadership, calls, exchange };
     let stepped = match row.effect {
@@ -140,7 +147,7 @@ pub(super) async fn step(
         Err(RetryReason::Undecided(Refusal::QuotaExceeded(limit))) if limit.quota == Quota::ProvinceCredits => {
             WorkerMessage::Throttled(lane, row.id, QUOTA_PAUSE)
         }
-        // The captures and the returns of recent payments share this lane, and must not wait.
+        // The returns of recent payments share this lane, and must not wait.
         Err(RetryReason::Undecided(Refusal::QuotaExceeded(limit)))
             if matches!(limit.quota, Quota::PartnerReturns | Quota::PartnerExcessRefunds) =>
         {

@@ -12,6 +12,8 @@ use mpss_routing::wire::RemotePaymentStatus;
 
 use crate::test_province::{HomeFaults, TEST_PASSWORD, TestNode, local, password, visitor};
 
+mod backup;
+
 /// The effect under test.
 #[derive(Debug, Clone, Copy)]
 enum Work {
