@@ -48,6 +48,7 @@ async fn replay_tail(
             *rollback = Rollback::after(&replay.state);
         }
     }
+    rollback.finish(&replay.state);
     if replay.has_reached(source, Point::Newest) {
         return Ok(());
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use mpss_domain::ProvinceId;
-use mpss_domain::restore::discarded::DiscardedCredits;
+use mpss_domain::restore::DiscardedCredits;
 use mpss_runtime::Disk;
 use parking_lot::RwLock;
 use tokio::sync::mpsc;

@@ -59,7 +59,8 @@ pub(crate) fn close_account(
         state.check_not_covered(BilledNumber::Mobile(msisdn))?;
     }
     let waits = state.link(id).is_some_and(|link| link.open_calls > 0) || account.held.is_positive();
-    if account.open_orders > 0 || waits {
+    // The next wallet of the subscriber would not have the reservation.
+    if account.open_orders > 0 || waits || state.discarded_withdrawals(id).is_positive() {
         return Err(Refusal::OpenOrdersRemain);
     }
     let check = |destination, amount| payout::check(state, &account, destination, amount, WithdrawalProof::Password);

@@ -1,6 +1,6 @@
 //! The control step: checks a movement against its row of the table, and issues its permit. It changes nothing.
 
-use crate::accounting::balancing::queries::charged_back_top_ups;
+use crate::accounting::balancing::queries::wallet_debt;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::exposure;
 use crate::accounts::{Account, AccountStatus, Subscriber, movement};
@@ -191,11 +191,8 @@ fn check_spending(state: &State, party: Party<'_>, amount: Money) -> Result<(), 
 }
 
 fn check_funds(state: &State, party: Party<'_>, amount: Money) -> Result<(), Refusal> {
-    // The owner already has the money of a charged-back top-up, and of a withdrawal that a restore has discarded.
     let amount = match party.account() {
-        Some(wallet) if amount.is_positive() => {
-            amount + charged_back_top_ups(state, wallet.id) + state.discarded_withdrawals(wallet.id)
-        }
+        Some(wallet) if amount.is_positive() => amount + wallet_debt(state, wallet.id),
         _ => amount,
     };
     match party {

@@ -6,6 +6,7 @@
 use crate::accounting::cdrs::{Cdr, CdrKind};
 use crate::base::billed_number::BilledNumber;
 use crate::base::ids::Msisdn;
+use crate::base::money::Money;
 use crate::base::month::Month;
 use crate::corporate::coverages::FeeItem;
 use crate::corporate::{bill_decision, uncoverable};
@@ -45,12 +46,17 @@ fn record(state: &mut State, call: &Call, cdr: &Cdr, netted_in: Option<Month>) {
     let old_bill = state.bill_decision(period, BilledNumber::Mobile(msisdn));
     let is_on_old_bill = old_bill.is_some_and(|row| row.bill.fees[FeeItem::ValueAdded as usize] >= cdr.amount);
     let new = current.filter(|new| !is_on_old_bill && is_billed(new));
+    // After a restore, several calls may each return a part of the refund.
+    let parts = state.calls_about(subject).filter(|part| part.subject == subject && part.step.is_credit());
+    let whole = parts.map(|part| part.amount).sum::<Money>().max(cdr.amount);
     for msisdn in new.into_iter().chain([msisdn]) {
         let refunds = state.corporate.bills.refunds.get_or_insert_with((period, msisdn), Vec::new);
         // Reconciliation repeats a refund that the ISMP has approved but not executed.
-        if refunds.iter().all(|(known, _)| *known != subject) {
-            refunds.push((subject, cdr.amount));
-            state.entry.digest.feed(&(period, cdr.amount));
+        let counted: Money = refunds.iter().filter(|(known, _)| *known == subject).map(|(_, amount)| *amount).sum();
+        let amount = cdr.amount.min(whole - counted);
+        if amount.is_positive() {
+            refunds.push((subject, amount));
+            state.entry.digest.feed(&(period, amount));
             bill_decision::apply_refunds(state, (period, BilledNumber::Mobile(msisdn)));
         }
     }

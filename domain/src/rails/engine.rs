@@ -14,7 +14,7 @@
 use mpss_mutants::{Mutant, is_planted};
 use serde::{Deserialize, Serialize};
 
-use crate::accounting::balancing::queries::{charged_back_top_ups, failed_capture};
+use crate::accounting::balancing::queries::{failed_capture, wallet_debt};
 use crate::accounting::balancing::{chargebacks, refunds};
 use crate::accounting::events as accounting;
 use crate::base::ids::{CallId, DifferenceId, RailName};
@@ -64,7 +64,7 @@ pub(crate) fn begin_calls(state: &mut State, BeginCalls { calls: ids }: &BeginCa
             Phase::Ready if state.is_refund_held(call) && !credits::is_to_withhold(state, call) => postpone(state, id),
             Phase::Ready if let Some(evidence) = lost_lines.evidence_of(state, call) => match evidence {
                 LostRefund::Certain(lines) => offset_lost_refunds(state, id, &lines),
-                LostRefund::Discarded => approve_unsent(state, id),
+                LostRefund::Discarded => adopt_discarded_refund(state, id),
                 // Staff could not pay the part that a chargeback leaves, so the call waits until they resolve the line.
                 LostRefund::Possible if chargebacks::is_charged_back(state, call) => postpone(state, id),
                 LostRefund::Possible => abandon_now(state, id),
@@ -130,11 +130,11 @@ fn withhold(state: &mut State, id: CallId) {
     }
 }
 
-/// Approves a void or refund without transmission, up to the amount that a discarded one has paid. A second call refunds
-/// the remainder.
-fn approve_unsent(state: &mut State, id: CallId) {
+/// Ends a void or refund without transmission, with the result and up to the amount of a discarded one. A second call
+/// refunds the remainder.
+fn adopt_discarded_refund(state: &mut State, id: CallId) {
     let call = state.call(id).expect("the caller has found it").clone();
-    let paid = discarded::take_refund(state, &call, call.amount).expect("the caller has found it");
+    let paid = discarded::adopt_refund(state, &call).expect("the caller has found it");
     let remainder = call.amount - paid.amount;
     add_remainder(state, call, remainder);
     rails::calls::change_call(state, id, |_, call| {
@@ -142,7 +142,10 @@ fn approve_unsent(state: &mut State, id: CallId) {
         call.phase = Phase::Sent;
         call.first_sent_at = paid.sent_at;
     });
-    record_result(state, id, &CallResult::Approved { reference: paid.reference });
+    match paid.approval {
+        Some(reference) => record_result(state, id, &CallResult::Approved { reference }),
+        None => abandon_now(state, id),
+    }
 }
 
 /// Adds a refund for the part of a void or refund that `call` will not return, if there is one.
@@ -193,7 +196,7 @@ fn check_unsent(state: &State, call: &Call) -> Result<(), Refusal> {
         _ if failed_capture(state, call).is_some() => Err(Refusal::RefundExceedsPaid),
         Subject::Withdrawal(id) => {
             let wallet = state.withdrawal(id).expect("a withdrawal is retained while its call is open").wallet;
-            if state.account(wallet).is_some_and(|row| row.available < charged_back_top_ups(state, wallet)) {
+            if state.account(wallet).is_some_and(|row| row.available < wallet_debt(state, wallet)) {
                 return Err(Refusal::InsufficientFunds);
             }
             MovementRequest {

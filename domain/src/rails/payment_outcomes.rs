@@ -66,9 +66,11 @@ pub(crate) fn approved(state: &mut State, payment: PaymentId, call: &Call) {
     }
 }
 
-/// Marks a payment as reversed if the completed call was its reversal.
+/// Marks a payment as reversed if the completed call was its reversal, and has left no remainder to another call.
 fn complete_reversal(state: &mut State, id: PaymentId, subject: Subject) {
-    if subject == Subject::Payment(id) {
+    if subject == Subject::Payment(id)
+        && !state.calls_of(id).any(|call| call.subject == subject && !call.phase.is_final())
+    {
         let payment = state.orders.payments.get_mut(&id).expect("an external payment has a row");
         if payment.status == PaymentStatus::Reversing {
             payment.status = PaymentStatus::Reversed;

@@ -17,10 +17,10 @@ use crate::base::refusal::Refusal;
 use crate::base::time::BusinessDay;
 use crate::fulfilment::lottery::awards::Prize;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
-use crate::restore::PayoutHold;
 use crate::restore::files::{are_files_matched, listing_days_of, lost_days_of};
 use crate::restore::hold::matched_run;
 use crate::restore::lines::{credited_by, is_credit, is_of_released_period, is_refund, may_be_unbooked_refund};
+use crate::restore::{PayoutHold, discarded};
 use crate::state::State;
 use crate::state::effect::Effect;
 
@@ -181,7 +181,7 @@ pub(crate) fn is_credit_of_lost_period(state: &State, row: &Difference) -> bool 
 ///
 /// # Errors
 /// [`Refusal::LostPeriodUnreconciled`] while a provider's file of the lost period is not matched, or has an unresolved
-/// credit of the same amount or with the same reference.
+/// credit of the same amount; and if a discarded refund has paid the difference.
 pub(crate) fn check_not_paid_by_lost_group(
     state: &State,
     row: &Difference,
@@ -211,22 +211,20 @@ pub(crate) fn check_not_paid_by_lost_group(
         };
         are_files_matched(state, hold, party, days.clone()) && !state.open_differences().any(is_payment)
     };
-    // A refund that has taken the place of a discarded one has that call's reference. Its line may be of any day.
-    let adopted = case.map(|case| &case.call).filter(|call| call.sent == 0 && !call.reference.is_empty());
-    let is_listed = adopted.is_some_and(|call| {
-        let has_reference =
-            |line: &Difference| line.theirs.as_ref().is_some_and(|side| side.their_id == call.reference);
-        state.open_differences().any(|line| {
-            line.counterparty == *party && line.fen.is_negative() && line.claim_due.is_none() && has_reference(line)
-        })
+    // A refund through the provider would take the place of the discarded one, but a credit to the wallet cannot.
+    let is_discarded = case.is_some_and(|case| {
+        resolution == Resolution::CreditWallet && discarded::has_refund_for_case(state, case)
+            || discarded::is_adopted_refund_listed(state, &case.call)
     });
-    if !is_listed && holds.all(is_reconciled) { Ok(()) } else { Err(Refusal::LostPeriodUnreconciled) }
+    if !is_discarded && holds.all(is_reconciled) { Ok(()) } else { Err(Refusal::LostPeriodUnreconciled) }
 }
 
 fn is_lost_credit(state: &State, row: &Difference) -> bool {
     let is_sweep_or_prize =
         || row.counterparty == Counterparty::UppAccounts || held_prizes(state).any(|prize| prize.amount == -row.item);
+    // The wallet of a discarded withdrawal or sweep has reserved the money, and finance charges it.
     may_be_lost_credit(state, row)
+        && !state.restore.discarded.has_line(row.id)
         && (row.msisdn.is_none() && is_credit(row) && is_sweep_or_prize()
             || refunds_like(state, row, row.msisdn).next().is_some())
 }

@@ -3,62 +3,23 @@
 //!
 //! ```text
 //!  withdrawal, sweep   its amount is reserved in the wallet ─▶ its line in a file names the wallet ─▶ finance charges it
-//!  void, refund        the next ones of its payment count as approved, up to its amount, and are not sent
+//!  void, refund        the next ones of its payment take its result, up to its amount, and are not sent
 //!  an open credit      it is repeated with its original keys, and can no longer be declined as unsent
 //! ```
 
-use serde::{Deserialize, Serialize};
-
-use crate::accounting::balancing::suspense;
+use crate::accounting::balancing::{CallCase, Difference, DoubtOutcome, suspense};
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
-use crate::accounting::reconciliation::{Run, unmatched};
-use crate::base::ids::{AccountId, AnyId, CallId, DifferenceId, IssuedId, PaymentId, RailName};
+use crate::accounting::reconciliation::{coverage, unmatched};
+use crate::base::ids::{AccountId, AnyId, CallId, DifferenceId, IssuedId, PaymentId};
 use crate::base::money::Money;
 use crate::base::table::Table;
-use crate::base::time::LogTime;
+use crate::base::time::BusinessDay;
 use crate::rails::call::{Call, Phase, Subject};
 use crate::restore::files::{are_files_matched, listing_days_of};
-use crate::restore::lines::may_be_lost_withdrawal;
+use crate::restore::lines::is_unmatched_credit;
+use crate::restore::{DiscardedCredits, DiscardedRefund, DiscardedWithdrawal, PayoutHold, SentRefund};
 use crate::state::State;
-
-/// The credits that lost groups have sent in discarded log entries.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub struct DiscardedCredits {
-    /// The withdrawals and sweeps that may have been executed, by wallet.
-    withdrawals: Table<(AccountId, CallId), DiscardedWithdrawal, 64>,
-    /// The keys of `withdrawals`, by the names that a provider's file may use.
-    names: Table<CallName, (AccountId, CallId), 64>,
-    /// The approved voids and refunds, until later ones of the same payment have taken their place.
-    refunds: Table<(PaymentId, CallId), DiscardedRefund, 64>,
-    /// The credits that were open at the restore point and may have been executed since.
-    open: Table<CallId, (), 64>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-enum CallName {
-    Id(CallId),
-    Serial(u64),
-}
-
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-struct DiscardedWithdrawal {
-    rail: RailName,
-    /// In fen.
-    amount: Money,
-    /// The difference of its line in the provider's file.
-    line: Option<DifferenceId>,
-}
-
-/// A void or refund that its provider has approved.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct DiscardedRefund {
-    /// In fen.
-    pub(crate) amount: Money,
-    pub(crate) sent_at: LogTime,
-    /// The provider's reference; may be empty.
-    pub(crate) reference: String,
-}
 
 impl DiscardedCredits {
     /// Records the phase that `call` has in `state`, which has applied a discarded entry. `last_serial` is that of the
@@ -67,49 +28,73 @@ impl DiscardedCredits {
         if !call.step.is_credit() {
             return;
         }
-        match state.purpose_of(call).0 {
-            _ if call.keys.serial <= last_serial => {
-                if may_be_executed(call) {
-                    self.open.insert(call.id, ());
-                } else {
-                    self.open.remove(&call.id);
-                }
-            }
+        let (purpose, is_correction) = state.purpose_of(call);
+        let withdrawal = |wallet| DiscardedWithdrawal {
+            wallet,
+            rail: call.rail,
+            serial: call.keys.serial,
+            amount: call.amount,
+            lines: Vec::new(),
+        };
+        match purpose {
+            _ if call.keys.serial <= last_serial => update(&mut self.open, call.id, (), call),
             Subject::Withdrawal(id) if let Some(row) = state.withdrawal(id) => {
-                self.observe_withdrawal(row.wallet, call)
+                update(&mut self.withdrawals, call.id, withdrawal(row.wallet), call);
             }
-            Subject::Sweep(_) => self.observe_withdrawal(call.account, call),
-            purpose if let Some(payment) = purpose.payment() => {
-                // A discarded payment is debited again if it is repeated, so its refunds are due again too.
-                let is_kept = state.calls_of(payment).next().is_some_and(|first| first.keys.serial <= last_serial);
-                if is_kept && may_be_executed(call) && call.phase == Phase::Approved {
-                    let reference = call.reference.clone();
-                    let refund = DiscardedRefund { amount: call.amount, sent_at: call.first_sent_at, reference };
-                    self.refunds.insert((payment, call.id), refund);
-                }
+            Subject::Sweep(_) => update(&mut self.withdrawals, call.id, withdrawal(call.account), call),
+            // A discarded payment is debited again if it is repeated, so its refunds are due again too.
+            _ if let Some(payment) = purpose.payment()
+                && state.calls_of(payment).next().is_some_and(|first| first.keys.serial <= last_serial) =>
+            {
+                let approval = (call.phase == Phase::Approved).then(|| call.reference.clone());
+                let sent = SentRefund { id: call.id, serial: call.keys.serial, amount: call.amount };
+                let refund =
+                    DiscardedRefund { sent, amount: call.amount, sent_at: call.first_sent_at, approval, is_correction };
+                update(&mut self.refunds, (payment, call.id), refund, call);
             }
             _ => {}
         }
     }
 
-    fn observe_withdrawal(&mut self, wallet: AccountId, call: &Call) {
-        let key = (wallet, call.id);
-        let names = [CallName::Id(call.id), CallName::Serial(call.keys.serial)];
-        if may_be_executed(call) {
-            self.withdrawals.insert(key, DiscardedWithdrawal { rail: call.rail, amount: call.amount, line: None });
-            names.into_iter().for_each(|name| _ = self.names.insert(name, key));
-        } else {
-            self.withdrawals.remove(&key);
-            names.iter().for_each(|name| _ = self.names.remove(name));
+    /// Forgets the credits that the providers' files have shown to be unexecuted by the end of the discarded entries.
+    pub(super) fn drop_unexecuted(&mut self, state: &State) {
+        let is_unexecuted = |id| state.doubt_of(id).is_some_and(|row| row.doubt_outcome == DoubtOutcome::NotDone);
+        remove_if(&mut self.open, is_unexecuted);
+        remove_if(&mut self.withdrawals, is_unexecuted);
+        remove_if(&mut self.refunds, |(_, id)| is_unexecuted(id));
+    }
+
+    /// Adds these credits to those that a restored state has from earlier restores.
+    pub(super) fn carry_to(&self, state: &mut State) {
+        for (&id, row) in self.withdrawals.iter() {
+            // A wallet that is opened again is another account.
+            if state.account(row.wallet).is_some() {
+                let kept = &mut state.restore.discarded;
+                kept.withdrawals.insert(id, row.clone());
+                kept.by_wallet.insert((row.wallet, id), ());
+                kept.by_serial.insert(row.serial, id);
+            }
+        }
+        for (&key, row) in self.refunds.iter() {
+            state.restore.discarded.refunds.insert(key, row.clone());
+        }
+        for (&id, ()) in self.open.iter() {
+            state.restore.discarded.open.insert(id, ());
         }
     }
 
-    /// Adds the credits of a further restore.
-    pub(super) fn extend(&mut self, other: &Self) {
-        other.withdrawals.iter().for_each(|(key, row)| _ = self.withdrawals.insert(*key, *row));
-        other.names.iter().for_each(|(name, key)| _ = self.names.insert(*name, *key));
-        other.refunds.iter().for_each(|(key, row)| _ = self.refunds.insert(*key, row.clone()));
-        other.open.iter().for_each(|(id, ())| _ = self.open.insert(*id, ()));
+    fn withdrawals_of(&self, wallet: AccountId) -> impl Iterator<Item = CallId> {
+        let keys = self.by_wallet.iter_from((wallet, CallId::from_bits(0))).map(|(key, ())| *key);
+        keys.take_while(move |key| key.0 == wallet).map(|key| key.1)
+    }
+
+    /// Moves the withdrawals of the wallet `from` to the wallet that gets its balance.
+    pub(crate) fn follow_balance(&mut self, from: AccountId, to: AccountId) {
+        for id in self.withdrawals_of(from).collect::<Vec<_>>() {
+            self.by_wallet.remove(&(from, id));
+            self.by_wallet.insert((to, id), ());
+            self.withdrawals.get_mut(&id).expect("an index has rows").wallet = to;
+        }
     }
 
     /// Returns `true` if a discarded entry has sent a call that the restored state has as unsent.
@@ -117,8 +102,13 @@ impl DiscardedCredits {
         self.open.get(&call).is_some()
     }
 
+    /// Returns `true` if the line of a difference has named a discarded withdrawal or sweep.
+    pub(crate) fn has_line(&self, line: DifferenceId) -> bool {
+        self.lines.get(&line).is_some()
+    }
+
     /// Returns one line of text for each kind of credit that there is, with amounts in yuan.
-    pub(super) fn lines(&self) -> impl Iterator<Item = String> {
+    pub(super) fn totals(&self) -> impl Iterator<Item = String> {
         let withdrawn = self.withdrawals.iter().map(|(_, row)| row.amount).sum::<Money>();
         let refunded = self.refunds.iter().map(|(_, row)| row.amount).sum::<Money>();
         let kinds = [
@@ -130,9 +120,20 @@ impl DiscardedCredits {
     }
 }
 
-/// Returns `true` if a provider may have executed `call`. A call that stands for a lost one ends without being sent.
-fn may_be_executed(call: &Call) -> bool {
-    call.sent > 0 && (call.phase == Phase::Approved || call.phase.may_have_happened())
+/// Stores `row` if a provider may have executed `call`, and removes it otherwise.
+fn update<K: Ord + Copy, V: Clone>(table: &mut Table<K, V, 64>, key: K, row: V, call: &Call) {
+    // A call that stands for a lost one ends without being sent.
+    if call.sent > 0 && (call.phase == Phase::Approved || call.phase.may_have_happened()) {
+        table.insert(key, row);
+    } else {
+        table.remove(&key);
+    }
+}
+
+fn remove_if<K: Ord + Copy, V: Clone>(table: &mut Table<K, V, 64>, is_removed: impl Fn(K) -> bool) {
+    for key in table.iter().map(|(key, _)| *key).filter(|key| is_removed(*key)).collect::<Vec<_>>() {
+        table.remove(&key);
+    }
 }
 
 impl State {
@@ -140,59 +141,102 @@ impl State {
     /// spent.
     #[must_use]
     pub fn discarded_withdrawals(&self, wallet: AccountId) -> Money {
-        let rows = self.restore.discarded.withdrawals.iter_from((wallet, CallId::from_bits(0)));
-        rows.take_while(|((of, _), _)| *of == wallet).map(|((_, id), row)| unrecovered(self, *id, row)).sum()
+        self.restore.discarded.withdrawals_of(wallet).map(|id| unrecovered(self, id)).sum()
     }
 }
 
-/// Returns the part of a withdrawal that the wallet may still have to bear, in fen.
-fn unrecovered(state: &State, id: CallId, row: &DiscardedWithdrawal) -> Money {
-    if let Some(line) = row.line {
-        return state.difference(line).map_or(Money::ZERO, |line| (-line.item).clamp(Money::ZERO, row.amount));
+/// Returns the part of a withdrawal that its wallet may still have to bear, in fen.
+fn unrecovered(state: &State, id: CallId) -> Money {
+    let row = state.restore.discarded.withdrawals.get(&id).expect("an index has rows");
+    // A corrected file may have withdrawn a line. One that is not parked has no item yet.
+    let listed = row.lines.iter().filter_map(|id| state.difference(*id)).filter(|line| line.fen.is_negative());
+    let unresolved =
+        |line: &Difference| if line.status.is_final() { Money::ZERO } else { line.parked - line.fen - line.item };
+    if let Some(amount) = listed.map(unresolved).min() {
+        return amount.clamp(Money::ZERO, row.amount);
     }
+    let hold = state.restore.released.iter().find(|hold| id.issued_at() <= hold.until);
+    if hold.is_some_and(|hold| is_unlisted(state, *hold, row)) { Money::ZERO } else { row.amount }
+}
+
+/// Returns `true` if the provider's files of a lost period are complete, and no unassigned line may be a withdrawal.
+/// It then counts as not executed, as it would without a restore.
+fn is_unlisted(state: &State, hold: PayoutHold, row: &DiscardedWithdrawal) -> bool {
     let party = Counterparty::of_rail(row.rail);
-    let mut released = state.restore.released.iter().copied();
-    // The release has booked a sweep. A withdrawal that no file lists counts as not executed, as without a restore.
-    let is_settled = released.find(|hold| id.issued_at() <= hold.until).is_some_and(|hold| {
-        row.rail == RailName::Upp || are_files_matched(state, hold, &party, listing_days_of(state, hold, &party))
-    });
-    if is_settled { Money::ZERO } else { row.amount }
+    let days = listing_days_of(state, hold, &party);
+    let may_be_it = |line: &Difference| {
+        is_unmatched_credit(line)
+            && line.fen == -row.amount
+            && !line.status.is_final()
+            && line.wallet.is_none()
+            && line.claim_due.is_none()
+    };
+    let omits_it = |day| {
+        let run = coverage::run_for(state, &party, day).filter(|run| run.trusted().is_some());
+        day < state.rows_retained_from() || run.is_some_and(|run| !state.differences_of(run.id).any(may_be_it))
+    };
+    (days.start().0..=days.end().0).map(BusinessDay).all(omits_it) && are_files_matched(state, hold, &party, days)
 }
 
-/// Assigns a difference of `run` to a wallet, if its line names a discarded withdrawal.
-pub(crate) fn identify_line(state: &mut State, run: &Run, id: DifferenceId) {
-    let row = state.difference(id).expect("the caller has found it");
-    let Some(line) = row.theirs.as_deref().filter(|_| may_be_lost_withdrawal(state, row) && row.fen.is_negative())
-    else {
-        return;
-    };
-    let (call, serial, _) = unmatched::referenced_by(run, ClearingKind::Credit, line);
-    let name = call.and_then(AnyId::as_id).map(CallName::Id).or(serial.map(CallName::Serial));
+/// Returns the id or the serial number of the call that the line of a difference names.
+fn names_in(state: &State, row: &Difference) -> Option<(Option<CallId>, Option<u64>)> {
+    let (id, serial, _) = unmatched::referenced_by(state.run(row.run?)?, ClearingKind::Credit, row.theirs.as_deref()?);
+    Some((id.and_then(AnyId::as_id), serial))
+}
+
+/// Returns the discarded withdrawal or sweep that the line of a difference names.
+fn withdrawal_named_by(state: &State, row: &Difference) -> Option<CallId> {
+    let credits = &state.restore.discarded;
+    let (id, serial) = is_unmatched_credit(row).then(|| names_in(state, row))??;
+    let id = id.or_else(|| credits.by_serial.get(&serial?).copied())?;
+    (Counterparty::of_rail(credits.withdrawals.get(&id)?.rail) == row.counterparty).then_some(id)
+}
+
+/// Assigns a difference to a wallet, if its line names a discarded withdrawal or sweep.
+pub(crate) fn identify_line(state: &mut State, line: DifferenceId) {
+    let Some(id) = state.difference(line).and_then(|row| withdrawal_named_by(state, row)) else { return };
     let credits = &mut state.restore.discarded;
-    let Some(&key) = name.and_then(|name| credits.names.get(&name)) else { return };
-    let withdrawal = credits.withdrawals.get_mut(&key).expect("a name has a row");
-    if Counterparty::of_rail(withdrawal.rail) == run.counterparty {
-        withdrawal.line = Some(id);
-        suspense::change(state, id, |row| _ = row.wallet.get_or_insert(key.0));
+    if credits.lines.insert(line, ()).is_none() {
+        let withdrawal = credits.withdrawals.get_mut(&id).expect("just found");
+        withdrawal.lines.push(line);
+        let wallet = withdrawal.wallet;
+        suspense::change(state, line, |row| row.wallet = Some(wallet));
     }
 }
 
-/// Returns the key of the discarded refund whose place `call` takes: an earlier one of its payment, preferably with its
+/// Returns the key of the discarded refund whose place `call` takes: one of its payment, preferably with its
 /// amount.
 fn refund_key(state: &State, call: &Call) -> Option<(PaymentId, CallId)> {
-    let payment = state.purpose_of(call).0.payment().filter(|_| call.step.is_credit())?;
-    let rows = state.restore.discarded.refunds.iter_from((payment, CallId::from_bits(0)));
-    let earlier = rows.take_while(|(key, _)| **key < (payment, call.id));
-    earlier.min_by_key(|(_, row)| row.amount != call.amount).map(|(key, _)| *key)
+    let (purpose, is_correction) = state.purpose_of(call);
+    refund_key_of(state, purpose, is_correction, call.amount).filter(|_| call.step.is_credit())
 }
 
-/// Returns `true` if a discarded refund has paid all or a part of `call`.
+fn refund_key_of(state: &State, purpose: Subject, is_correction: bool, amount: Money) -> Option<(PaymentId, CallId)> {
+    let payment = purpose.payment()?;
+    let rows = state.restore.discarded.refunds.iter_from((payment, CallId::from_bits(0)));
+    let alike = rows.take_while(|(key, _)| key.0 == payment).filter(|(_, row)| row.is_correction == is_correction);
+    alike.min_by_key(|(_, row)| row.amount != amount).map(|(key, _)| *key)
+}
+
+/// Returns `true` if a discarded refund may have paid all or a part of `call`.
 pub(super) fn has_refund_for(state: &State, call: &Call) -> bool {
     refund_key(state, call).is_some()
 }
 
-/// Removes up to `amount` fen from a discarded refund that has paid `call`, and returns that part.
-pub(crate) fn take_refund(state: &mut State, call: &Call, amount: Money) -> Option<DiscardedRefund> {
+/// Returns `true` if a discarded refund may have paid what a difference about `case` owes.
+pub(super) fn has_refund_for_case(state: &State, case: &CallCase) -> bool {
+    refund_key_of(state, case.subject, case.is_correction, case.call.amount).is_some()
+}
+
+/// Lets `call` take the place of a discarded refund, and returns the part of that refund which pays it.
+pub(crate) fn adopt_refund(state: &mut State, call: &Call) -> Option<DiscardedRefund> {
+    let part = take_refund(state, call, call.amount)?;
+    state.restore.discarded.adopted.insert(call.id, part.sent);
+    Some(part)
+}
+
+/// Removes up to `amount` fen from a discarded refund that may have paid `call`, and returns that part.
+fn take_refund(state: &mut State, call: &Call, amount: Money) -> Option<DiscardedRefund> {
     let key = refund_key(state, call)?;
     let refunds = &mut state.restore.discarded.refunds;
     let whole = refunds.remove(&key).expect("just found");
@@ -210,4 +254,18 @@ pub(super) fn forget_refunds(state: &mut State, call: &Call) {
     {
         amount -= part.amount;
     }
+}
+
+/// Returns `true` if `call` has taken the place of a discarded refund that a provider's file may list: a line
+/// of any day names it or has its reference, or an unresolved one has its amount.
+pub(super) fn is_adopted_refund_listed(state: &State, call: &Call) -> bool {
+    let Some(sent) = state.restore.discarded.adopted.get(&call.id) else { return false };
+    let party = Counterparty::of_rail(call.rail);
+    let is_its_line = |line: &Difference| {
+        names_in(state, line).is_some_and(|names| names.0 == Some(sent.id) || names.1 == Some(sent.serial))
+            || line.fen == -sent.amount && line.ours.is_none() && !line.status.is_final()
+            || !call.reference.is_empty() && line.theirs.as_ref().is_some_and(|side| side.their_id == call.reference)
+    };
+    let mut lines = state.differences_after(None).filter(|line| line.counterparty == party);
+    lines.any(|line| line.fen.is_negative() && line.claim_due.is_none() && is_its_line(line))
 }

@@ -76,13 +76,16 @@ pub(crate) fn is_withdrawn_refund(state: &State, row: &Difference) -> bool {
 }
 
 /// Returns `true` for a line of a current or released lost period that may be the credit of a withdrawal, whose money the
-/// restored wallet still has.
+/// restored wallet still has. The line of a discarded sweep counts too.
 pub(crate) fn may_be_lost_withdrawal(state: &State, row: &Difference) -> bool {
-    row.class == Class::TheirsOnly
-        && row.case.is_none()
-        && is_credit(row)
-        && credited_by(&row.counterparty).is_some_and(|(_, account)| account != AccountKind::StoredValue)
-        && is_of_lost_period(state, row)
+    let is_external = credited_by(&row.counterparty).is_some_and(|(_, account)| account != AccountKind::StoredValue);
+    is_unmatched_credit(row)
+        && (is_external && is_of_lost_period(state, row) || state.restore.discarded.has_line(row.id))
+}
+
+/// Returns `true` for a credit that only a provider's file has, and that names no known call.
+pub(super) fn is_unmatched_credit(row: &Difference) -> bool {
+    row.class == Class::TheirsOnly && row.case.is_none() && is_credit(row)
 }
 
 /// Returns `true` for a line that a release has booked as a sweep or a prize, and that a corrected file has withdrawn or

@@ -21,7 +21,7 @@ use crate::state::journal::PostingReason;
 pub(crate) enum LostRefund {
     /// These lines name its payment, or have its amount and its subscriber. Those with its amount come first.
     Certain(Vec<DifferenceId>),
-    /// No line is certainly its own, but a discarded log entry shows an approved refund of its payment.
+    /// No line is certainly its own, but a discarded log entry has sent a refund of its payment.
     Discarded,
     /// A line may be its own, but names no subscriber or has no item to offset.
     Possible,

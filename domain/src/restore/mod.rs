@@ -12,7 +12,7 @@
 mod booking;
 pub mod credits;
 pub(crate) mod debt;
-pub mod discarded;
+pub(crate) mod discarded;
 pub mod fence;
 mod files;
 pub mod gate;
@@ -29,12 +29,11 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 
 use crate::accounting::counterparty::PartyKey;
-use crate::base::ids::{CallId, Msisdn, SpId};
+use crate::base::ids::{AccountId, CallId, DifferenceId, Msisdn, PaymentId, RailName, SpId};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::LogTime;
 use crate::fulfilment::pin_cards::card::CardSerial;
-use crate::restore::discarded::DiscardedCredits;
 
 /// The numbers of a sequence that restores have skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,6 +96,58 @@ pub(crate) struct PayoutHold {
     pub(crate) from: LogTime,
     /// Log time of the new group's first entry; the restore point before that entry.
     pub(crate) until: LogTime,
+}
+
+/// The credits that lost groups have sent in log entries that a restore has discarded.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct DiscardedCredits {
+    /// The withdrawals and sweeps that may have been executed.
+    withdrawals: Table<CallId, DiscardedWithdrawal, 64>,
+    /// Index of `withdrawals`, in a restored state only.
+    by_wallet: Table<(AccountId, CallId), (), 64>,
+    /// Index of `withdrawals` by the serial number, which a bank's file has, in a restored state only.
+    by_serial: Table<u64, CallId, 64>,
+    /// The differences in the `lines` of any withdrawal.
+    lines: Table<DifferenceId, (), 64>,
+    /// The voids and refunds that may have been executed, until later ones of the same payment have taken their place.
+    refunds: Table<(PaymentId, CallId), DiscardedRefund, 64>,
+    /// The discarded refund whose place a call has taken, by that call.
+    adopted: Table<CallId, SentRefund, 64>,
+    /// The credits that were open at the restore point and may have been executed since.
+    open: Table<CallId, (), 64>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct DiscardedWithdrawal {
+    wallet: AccountId,
+    rail: RailName,
+    serial: u64,
+    /// In fen.
+    amount: Money,
+    /// The differences of the lines that have named it.
+    lines: Vec<DifferenceId>,
+}
+
+/// The data by which a provider's file may show a discarded refund.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct SentRefund {
+    id: CallId,
+    serial: u64,
+    /// In fen.
+    amount: Money,
+}
+
+/// A void or refund that a provider may have executed.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct DiscardedRefund {
+    sent: SentRefund,
+    /// The part whose place no call has taken yet, in fen.
+    pub(crate) amount: Money,
+    pub(crate) sent_at: LogTime,
+    /// The reference in the provider's approval, which may be empty; `None` if the result is unknown.
+    pub(crate) approval: Option<String>,
+    /// `true` if it returns a debit that has no CDR, and so is no part of the purchase.
+    is_correction: bool,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

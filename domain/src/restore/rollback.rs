@@ -8,7 +8,7 @@ use crate::base::ids::SettlementId;
 use crate::base::money::Money;
 use crate::base::time::LogTime;
 use crate::orders::OrderEvent;
-use crate::restore::discarded::DiscardedCredits;
+use crate::restore::DiscardedCredits;
 use crate::staff::Permission;
 use crate::state::State;
 use crate::state::journal::{JournalBody, JournalRecord};
@@ -72,6 +72,11 @@ impl Rollback {
         }
     }
 
+    /// Completes the summary with the state after the last entry.
+    pub fn finish(&mut self, state: &State) {
+        self.credits.drop_unexecuted(state);
+    }
+
     /// Returns the credits to subscribers that were sent after the restore point.
     #[must_use]
     pub const fn credits(&self) -> &DiscardedCredits {
@@ -80,7 +85,7 @@ impl Rollback {
 
     /// Records these credits in the restored state, so that it does not pay them again.
     pub fn carry_credits(&self, restored: &mut State) {
-        restored.restore.discarded.extend(&self.credits);
+        self.credits.carry_to(restored);
     }
 
     /// Returns the summary as lines of text, with amounts in yuan.
@@ -98,7 +103,7 @@ impl Rollback {
         lines.extend(
             self.cdrs.iter().map(|(description, (count, total))| format!("  {description}: {count}, {total} yuan")),
         );
-        lines.extend(self.credits.lines());
+        lines.extend(self.credits.totals());
         lines.extend(
             self.files
                 .iter()

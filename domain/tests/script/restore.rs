@@ -65,6 +65,7 @@ impl Runner {
         let discarded = self.journal.split_off(records);
         if step.names.contains(&"earlier") {
             rollback.add(self.state.index(), &self.state, discarded);
+            rollback.finish(&self.state);
         }
         self.state = state;
         prepare_restore(&mut self.state);

@@ -90,8 +90,14 @@ pub(super) fn wallet_of(state: &State, row: &Difference) -> Option<Account> {
     }
 }
 
+/// Returns the part of a wallet's balance that its owner has received already, in fen: charged-back top-ups, and
+/// withdrawals that a restore has discarded.
+pub(crate) fn wallet_debt(state: &State, wallet: AccountId) -> Money {
+    charged_back_top_ups(state, wallet) + state.discarded_withdrawals(wallet)
+}
+
 /// Returns the sum of a wallet's top-ups that were charged back and await a resolution, in fen.
-pub(crate) fn charged_back_top_ups(state: &State, wallet: AccountId) -> Money {
+fn charged_back_top_ups(state: &State, wallet: AccountId) -> Money {
     let keys = state.accounting.balancing.top_up_chargebacks.iter_from((wallet, DifferenceId::from_bits(0)));
     let rows = keys.take_while(|((of, _), ())| *of == wallet).filter_map(|((_, id), ())| state.difference(*id));
     rows.filter_map(|row| Some((-row.item).clamp(Money::ZERO, row.case.as_ref()?.call.amount))).sum()

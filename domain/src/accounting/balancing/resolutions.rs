@@ -229,9 +229,13 @@ impl State {
     /// Returns the subscriber whom a decision concerns, if it is known.
     #[must_use]
     pub fn subscriber_of(&self, decision: &Decision) -> Option<Msisdn> {
-        let row = self.difference(decision.difference)?;
-        let charged = row.wallet.and_then(|id| self.account(id)).map(|wallet| wallet.msisdn);
-        decision.msisdn.or(charged).or(row.msisdn)
+        decision.msisdn.or(self.subscriber_of_difference(self.difference(decision.difference)?))
+    }
+
+    /// Returns the subscriber whom a difference concerns, if it is known. The owner of its wallet comes first.
+    #[must_use]
+    pub fn subscriber_of_difference(&self, row: &Difference) -> Option<Msisdn> {
+        row.wallet.and_then(|id| self.account(id)).map(|wallet| wallet.msisdn).or(row.msisdn)
     }
 }
 
@@ -493,6 +497,8 @@ pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, de
     let row = state.difference(decided.0.difference).expect("the command has found it").clone();
     let item = if effect == Move::Claim { Money::ZERO } else { decided.1 };
     move_item(state, id, &row, effect, -item);
+    // Staff may have named the wrong wallet, unless it is that of a discarded withdrawal.
+    let is_wallet_named = matches!(effect, Move::ChargeWallet(_)) && !state.restore.discarded.has_line(row.id);
     suspense::change(state, row.id, |row| {
         (row.item, row.adjustment, row.claim_due) = (row.item + item, Some(id), None);
         row.status = if (row.item, row.fen) == (Money::ZERO, Money::ZERO) && item != Money::ZERO {
@@ -501,7 +507,7 @@ pub(super) fn undo(state: &mut State, posted: AdjustmentId, id: AdjustmentId, de
             DifferenceStatus::Open
         };
         row.case.iter_mut().for_each(|case| case.booked &= effect != Move::Book);
-        row.wallet.take_if(|_| matches!(effect, Move::ChargeWallet(_)) && row.recovered == Money::ZERO);
+        row.wallet.take_if(|_| is_wallet_named && row.recovered == Money::ZERO);
     });
     if let Some(case) = row.case.as_deref().filter(|_| effect == Move::Book) {
         unbook(state, id, &row, case);

@@ -144,7 +144,7 @@ fn differs(state: &mut State, run: &Run, found: &FoundDifference, parks: bool) -
             ours.their_id.clone_from(&case.call.reference);
         }
     });
-    discarded::identify_line(state, run, id);
+    discarded::identify_line(state, id);
     // A seller's surplus increases the amount that we owe.
     let credit = if run.counterparty.is_seller() { -found.fen } else { found.fen };
     suspense::park(state, id, if parks { credit } else { Money::ZERO });

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::accounting::balancing::queries::charged_back_top_ups;
+use crate::accounting::balancing::queries::wallet_debt;
 use crate::accounting::cdrs::CdrKind;
 use crate::accounting::events as accounting;
 use crate::accounts::movement::{Movement, OpenOrders, Step};
@@ -46,8 +46,8 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
     state.timers.remove(&timer);
     let row = state.known_account(account);
     let msisdn = row.msisdn;
-    // A charged-back top-up waits without delaying other money.
-    let free = row.available - charged_back_top_ups(state, account);
+    // A charged-back top-up or a discarded withdrawal waits without delaying other money.
+    let free = row.available - wallet_debt(state, account);
     let amount = Money::REQUEST_MAX.min(if free.is_positive() { free } else { row.available });
     if !amount.is_positive() {
         return;
@@ -78,6 +78,7 @@ pub(crate) fn on_timer(state: &mut State, timer: Timer, account: AccountId) {
             open_orders: OpenOrders::Same,
         };
         state.accounting.balancing.follow_balance(account, wallet);
+        state.restore.discarded.follow_balance(account, wallet);
         movement::move_money(state, account, pay_out);
         movement::credit_from_wallet(state, wallet, amount, reason, msisdn);
         return;

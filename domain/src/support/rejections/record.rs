@@ -1,5 +1,6 @@
 //! Records a rejection wherever a purchase or transfer ends unpaid, and counts a purchase in the serving province's statistics.
 
+use crate::accounting::balancing::queries::wallet_debt;
 use crate::accounts::{Account, AccountKind, AccountSelector};
 use crate::base::ids::{Msisdn, OrderId, ProvinceId};
 use crate::base::money::Money;
@@ -191,7 +192,9 @@ fn exceeded_limit(
         Refusal::PerPaymentLimitExceeded if row.amount? > per_payment => Some((per_payment, None)),
         // A free order gets this refusal for its number, not for its amount.
         Refusal::DailyLimitExceeded if used + row.amount? > daily => Some((daily, Some(used))),
-        Refusal::InsufficientFunds => Some((account.available, None)),
+        Refusal::InsufficientFunds => {
+            Some(((account.available - wallet_debt(state, account.id)).max(Money::ZERO), None))
+        }
         Refusal::AutomaticLimitExceeded => Some((daily, Some(used))),
         _ => None,
     }

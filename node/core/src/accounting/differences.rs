@@ -117,7 +117,7 @@ fn fields(state: &State, row: &Difference) -> Vec<Field> {
         fen(row.item),
         trusted(row.age_days(state.open_day())),
         optional(row.order),
-        optional(row.msisdn.map(Msisdn::masked)),
+        optional(state.subscriber_of_difference(row).map(Msisdn::masked)),
     ];
     fields.extend(side(row.ours.as_deref()));
     fields.extend(side(row.theirs.as_deref()));

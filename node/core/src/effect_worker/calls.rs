@@ -69,10 +69,11 @@ impl Step<'_> {
             return Err(RecordError::TermEnded.into());
         }
         let operation = if is_query { "query" } else { request.call.step.name() };
+        let may_send = self.may_send(&request).await;
         let span = Span::child(Operation::RailCall(rail, operation));
         let response = match self.context.rails.of(rail) {
             Some(gateway) if is_query => in_span(span.as_ref(), gateway.query(&request)).await,
-            Some(gateway) if self.may_send(&request).await => in_span(span.as_ref(), gateway.send(&request)).await,
+            Some(gateway) if may_send => in_span(span.as_ref(), gateway.send(&request)).await,
             _ => CallResult::NotSent,
         };
         drop(place);
@@ -94,7 +95,10 @@ impl Step<'_> {
         };
         let is_answered =
             !matches!(response, CallResult::NotSent | CallResult::Deferred { .. } | CallResult::NoResponse);
-        self.context.alarms.count_call(crate::alarms::sampler::link_of(rail), is_answered);
+        // A slow backup is no failure of the provider.
+        if may_send {
+            self.context.alarms.count_call(crate::alarms::sampler::link_of(rail), is_answered);
+        }
         if let Some(span) = span {
             span.set(if is_answered { Attribute::Result(result) } else { Attribute::Error(result) });
         }

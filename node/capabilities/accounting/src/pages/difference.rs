@@ -95,7 +95,7 @@ fn build<'a>(console: &Console<'a>) -> Result<PageBuilder<'a>, ErrorPage> {
     });
     page.facts(vec![
         (console.t("订单", "Order"), order.unwrap_or_default()),
-        (console.t("用户", "Subscriber"), Cell::maybe(row.msisdn.map(Msisdn::masked))),
+        (console.t("用户", "Subscriber"), Cell::maybe(console.state.subscriber_of_difference(row).map(Msisdn::masked))),
         (console.t("商户", "Merchant"), Cell::maybe(row.sp.map(|sp| console.sp_name(sp)))),
         (
             console.t("对方文件显示", "Counterparty result"),

@@ -140,7 +140,7 @@ impl<'a> DifferenceResponse<'a> {
             age_days: row.age_days(state.open_day()),
             doubt_outcome: row.doubt_outcome.into(),
             order_id: row.order.map(Into::into),
-            msisdn_masked: row.msisdn.map(MaskedNumber::from),
+            msisdn_masked: state.subscriber_of_difference(row).map(MaskedNumber::from),
             sp_id: row.sp.map(Into::into),
             adjustment_id: row.adjustment.map(Into::into),
             claim_due: row.claim_due.map(Into::into),
