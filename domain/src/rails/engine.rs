@@ -194,6 +194,13 @@ fn check_unsent(state: &State, call: &Call) -> Result<(), Refusal> {
         }
         _ if has_lost_number(state, call) => Err(Refusal::LineNotInService),
         _ if failed_capture(state, call).is_some() => Err(Refusal::RefundExceedsPaid),
+        // A discarded sweep has replaced this one.
+        Subject::Sweep(_)
+            if call.step == CallStep::Credit
+                && state.known_account(call.account).available < state.discarded_withdrawals(call.account) =>
+        {
+            Err(Refusal::InsufficientFunds)
+        }
         Subject::Withdrawal(id) => {
             let wallet = state.withdrawal(id).expect("a withdrawal is retained while its call is open").wallet;
             if state.account(wallet).is_some_and(|row| row.available < wallet_debt(state, wallet)) {

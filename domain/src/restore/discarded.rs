@@ -11,7 +11,7 @@ use crate::accounting::balancing::{CallCase, Difference, DoubtOutcome, suspense}
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::{coverage, unmatched};
-use crate::base::ids::{AccountId, AnyId, CallId, DifferenceId, IssuedId, PaymentId};
+use crate::base::ids::{AccountId, AnyId, CallId, DifferenceId, IssuedId, PaymentId, RailName};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::BusinessDay;
@@ -107,6 +107,13 @@ impl DiscardedCredits {
         self.lines.get(&line).is_some()
     }
 
+    /// Returns `true` if a discarded sweep that no line names has `amount` fen.
+    pub(super) fn has_unlisted_sweep(&self, amount: Money) -> bool {
+        self.withdrawals
+            .iter()
+            .any(|(_, row)| row.rail == RailName::Upp && row.amount == amount && row.lines.is_empty())
+    }
+
     /// Returns one line of text for each kind of credit that there is, with amounts in yuan.
     pub(super) fn totals(&self) -> impl Iterator<Item = String> {
         let withdrawn = self.withdrawals.iter().map(|(_, row)| row.amount).sum::<Money>();
@@ -148,34 +155,43 @@ impl State {
 /// Returns the part of a withdrawal that its wallet may still have to bear, in fen.
 fn unrecovered(state: &State, id: CallId) -> Money {
     let row = state.restore.discarded.withdrawals.get(&id).expect("an index has rows");
-    // A corrected file may have withdrawn a line. One that is not parked has no item yet.
-    let listed = row.lines.iter().filter_map(|id| state.difference(*id)).filter(|line| line.fen.is_negative());
-    let unresolved =
-        |line: &Difference| if line.status.is_final() { Money::ZERO } else { line.parked - line.fen - line.item };
-    if let Some(amount) = listed.map(unresolved).min() {
-        return amount.clamp(Money::ZERO, row.amount);
-    }
-    let hold = state.restore.released.iter().find(|hold| id.issued_at() <= hold.until);
-    if hold.is_some_and(|hold| is_unlisted(state, *hold, row)) { Money::ZERO } else { row.amount }
+    // A corrected file may have withdrawn a line.
+    let mut named =
+        row.lines.iter().filter_map(|id| state.difference(*id)).filter(|line| line.fen.is_negative()).peekable();
+    let amount = if named.peek().is_some() {
+        // Staff charge one of several lines, and write the duplicates off.
+        let charged_or_open = named.filter(|line| line.recovered.is_positive() || !line.status.is_final());
+        charged_or_open.map(unresolved).min().unwrap_or(Money::ZERO)
+    } else {
+        let hold = state.restore.released.iter().find(|hold| id.issued_at() <= hold.until);
+        hold.and_then(|hold| unresolved_unnamed(state, *hold, row)).unwrap_or(row.amount)
+    };
+    amount.clamp(Money::ZERO, row.amount)
 }
 
-/// Returns `true` if the provider's files of a lost period are complete, and no unassigned line may be a withdrawal.
-/// It then counts as not executed, as it would without a restore.
-fn is_unlisted(state: &State, hold: PayoutHold, row: &DiscardedWithdrawal) -> bool {
+/// Returns the part of a credit line that staff have not resolved, in fen. A line that is not parked has no item yet.
+fn unresolved(line: &Difference) -> Money {
+    if line.status.is_final() { Money::ZERO } else { line.parked - line.fen - line.item }
+}
+
+/// Returns the unresolved part of the lines that may be a withdrawal although they do not name it, in fen, or `None`
+/// until the provider's files of its lost period are complete. Without such a line it counts as not executed, as it
+/// would without a restore.
+fn unresolved_unnamed(state: &State, hold: PayoutHold, row: &DiscardedWithdrawal) -> Option<Money> {
     let party = Counterparty::of_rail(row.rail);
     let days = listing_days_of(state, hold, &party);
-    let may_be_it = |line: &Difference| {
+    let may_be_it = |line: &&Difference| {
         is_unmatched_credit(line)
             && line.fen == -row.amount
-            && !line.status.is_final()
-            && line.wallet.is_none()
+            && line.wallet.is_none_or(|wallet| wallet == row.wallet)
             && line.claim_due.is_none()
     };
-    let omits_it = |day| {
-        let run = coverage::run_for(state, &party, day).filter(|run| run.trusted().is_some());
-        day < state.rows_retained_from() || run.is_some_and(|run| !state.differences_of(run.id).any(may_be_it))
-    };
-    (days.start().0..=days.end().0).map(BusinessDay).all(omits_it) && are_files_matched(state, hold, &party, days)
+    let mut amount = Money::ZERO;
+    for day in (days.start().0..=days.end().0).map(BusinessDay).filter(|day| *day >= state.rows_retained_from()) {
+        let run = coverage::run_for(state, &party, day).filter(|run| run.trusted().is_some())?;
+        amount += state.differences_of(run.id).filter(may_be_it).map(unresolved).sum::<Money>();
+    }
+    are_files_matched(state, hold, &party, days).then_some(amount)
 }
 
 /// Returns the id or the serial number of the call that the line of a difference names.

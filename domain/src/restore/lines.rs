@@ -78,9 +78,17 @@ pub(crate) fn is_withdrawn_refund(state: &State, row: &Difference) -> bool {
 /// Returns `true` for a line of a current or released lost period that may be the credit of a withdrawal, whose money the
 /// restored wallet still has. The line of a discarded sweep counts too.
 pub(crate) fn may_be_lost_withdrawal(state: &State, row: &Difference) -> bool {
-    let is_external = credited_by(&row.counterparty).is_some_and(|(_, account)| account != AccountKind::StoredValue);
-    is_unmatched_credit(row)
-        && (is_external && is_of_lost_period(state, row) || state.restore.discarded.has_line(row.id))
+    let discarded = &state.restore.discarded;
+    let may_be_in_wallet = || match credited_by(&row.counterparty) {
+        // Until the release, a line of the UPP that names no sweep is a lost credit.
+        Some((_, AccountKind::StoredValue)) => {
+            is_of_released_period(state, row)
+                && row.theirs.as_ref().is_some_and(|line| discarded.has_unlisted_sweep(line.amount))
+        }
+        Some(_) => is_of_lost_period(state, row),
+        None => false,
+    };
+    is_unmatched_credit(row) && (discarded.has_line(row.id) || may_be_in_wallet())
 }
 
 /// Returns `true` for a credit that only a provider's file has, and that names no known call.

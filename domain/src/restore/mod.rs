@@ -174,7 +174,8 @@ pub(crate) struct RestoreRows {
     pub(crate) sp_events: Table<SpId, SkippedNumbers, 32>,
     /// The start of the hold, while a release has begun and has not deducted all debts.
     pub(crate) partly_released: Option<LogTime>,
-    pub(crate) discarded: DiscardedCredits,
+    /// Boxed, because futures hold the state by value.
+    pub(crate) discarded: Box<DiscardedCredits>,
 }
 
 impl RestoreRows {
