@@ -11,7 +11,7 @@ use crate::accounting::balancing::{CallCase, Difference, DoubtOutcome, suspense}
 use crate::accounting::clearing::ClearingKind;
 use crate::accounting::counterparty::Counterparty;
 use crate::accounting::reconciliation::{coverage, unmatched};
-use crate::base::ids::{AccountId, AnyId, CallId, DifferenceId, IssuedId, PaymentId, RailName};
+use crate::base::ids::{AccountId, AnyId, CallId, DifferenceId, IssuedId, Msisdn, PaymentId, RailName};
 use crate::base::money::Money;
 use crate::base::table::Table;
 use crate::base::time::BusinessDay;
@@ -107,11 +107,9 @@ impl DiscardedCredits {
         self.lines.get(&line).is_some()
     }
 
-    /// Returns `true` if a discarded sweep that no line names has `amount` fen.
-    pub(super) fn has_unlisted_sweep(&self, amount: Money) -> bool {
-        self.withdrawals
-            .iter()
-            .any(|(_, row)| row.rail == RailName::Upp && row.amount == amount && row.lines.is_empty())
+    /// Returns `true` if a discarded sweep has `amount` fen.
+    pub(super) fn has_sweep(&self, amount: Money) -> bool {
+        self.withdrawals.iter().any(|(_, row)| row.rail == RailName::Upp && row.amount == amount)
     }
 
     /// Returns one line of text for each kind of credit that there is, with amounts in yuan.
@@ -180,18 +178,29 @@ fn unresolved(line: &Difference) -> Money {
 fn unresolved_unnamed(state: &State, hold: PayoutHold, row: &DiscardedWithdrawal) -> Option<Money> {
     let party = Counterparty::of_rail(row.rail);
     let days = listing_days_of(state, hold, &party);
+    let retained = (days.start().0..=days.end().0).map(BusinessDay).filter(|day| *day >= state.rows_retained_from());
+    let run_of = |day| coverage::run_for(state, &party, day).filter(|run| run.trusted().is_some()).map(|run| run.id);
+    let runs = retained.map(run_of).collect::<Option<Vec<_>>>()?;
+    // An open line outlives its run, and a run may cover several days.
     let may_be_it = |line: &&Difference| {
-        is_unmatched_credit(line)
-            && line.fen == -row.amount
+        is_line_like(line, row)
+            && (days.contains(&line.day) || line.run.is_some_and(|run| runs.contains(&run)))
             && line.wallet.is_none_or(|wallet| wallet == row.wallet)
             && line.claim_due.is_none()
     };
-    let mut amount = Money::ZERO;
-    for day in (days.start().0..=days.end().0).map(BusinessDay).filter(|day| *day >= state.rows_retained_from()) {
-        let run = coverage::run_for(state, &party, day).filter(|run| run.trusted().is_some())?;
-        amount += state.differences_of(run.id).filter(may_be_it).map(unresolved).sum::<Money>();
-    }
-    are_files_matched(state, hold, &party, days).then_some(amount)
+    are_files_matched(state, hold, &party, days.clone())
+        .then(|| state.open_differences().filter(may_be_it).map(unresolved).sum())
+}
+
+/// Returns `true` for an unmatched credit with the provider and the amount of a withdrawal.
+fn is_line_like(line: &Difference, row: &DiscardedWithdrawal) -> bool {
+    line.fen == -row.amount && line.counterparty == Counterparty::of_rail(row.rail) && is_unmatched_credit(line)
+}
+
+/// Returns the wallet of a discarded withdrawal that `line` may be, if it has or last had the number `msisdn`.
+pub(crate) fn wallet_with_number(state: &State, line: &Difference, msisdn: Msisdn) -> Option<AccountId> {
+    let alike = state.restore.discarded.withdrawals.iter().filter(|(_, row)| is_line_like(line, row));
+    alike.map(|(_, row)| row.wallet).find(|wallet| state.known_account(*wallet).msisdn == msisdn)
 }
 
 /// Returns the id or the serial number of the call that the line of a difference names.
@@ -282,6 +291,9 @@ pub(super) fn is_adopted_refund_listed(state: &State, call: &Call) -> bool {
             || line.fen == -sent.amount && line.ours.is_none() && !line.status.is_final()
             || !call.reference.is_empty() && line.theirs.as_ref().is_some_and(|side| side.their_id == call.reference)
     };
-    let mut lines = state.differences_after(None).filter(|line| line.counterparty == party);
+    // A line that was offset against the refund of another payment has paid that one.
+    let payment = state.purpose_of(call).0.payment();
+    let is_available = |line: &&Difference| line.case.as_ref().is_none_or(|case| case.subject.payment() == payment);
+    let mut lines = state.differences_after(None).filter(|line| line.counterparty == party).filter(is_available);
     lines.any(|line| line.fen.is_negative() && line.claim_due.is_none() && is_its_line(line))
 }

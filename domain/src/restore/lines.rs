@@ -83,7 +83,7 @@ pub(crate) fn may_be_lost_withdrawal(state: &State, row: &Difference) -> bool {
         // Until the release, a line of the UPP that names no sweep is a lost credit.
         Some((_, AccountKind::StoredValue)) => {
             is_of_released_period(state, row)
-                && row.theirs.as_ref().is_some_and(|line| discarded.has_unlisted_sweep(line.amount))
+                && row.theirs.as_ref().is_some_and(|line| discarded.has_sweep(line.amount))
         }
         Some(_) => is_of_lost_period(state, row),
         None => false,

@@ -29,6 +29,7 @@ use crate::fulfilment::lottery::awards::{PrizeStatus, credit};
 use crate::ledger::LedgerAccount;
 use crate::rails::call::{Call, CallStep, Phase, Subject};
 use crate::rails::{calls, ocs, payment_calls};
+use crate::restore::discarded;
 use crate::restore::{hold, lines};
 use crate::sms::notify;
 use crate::sms::templates::SmsContent;
@@ -185,7 +186,9 @@ fn is_unexecuted_credit(state: &State, row: &Difference) -> bool {
 pub(super) fn difference_of<'a>(state: &'a State, decision: &Decision) -> Option<Cow<'a, Difference>> {
     let row = state.difference(decision.difference)?;
     let Some(msisdn) = decision.msisdn else { return Some(Cow::Borrowed(row)) };
-    let wallet = state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue))?.id;
+    let current = || Some(state.select_account(msisdn, AccountSelector::Kind(AccountKind::StoredValue))?.id);
+    // The owner of a discarded withdrawal may have given up the number since.
+    let wallet = discarded::wallet_with_number(state, row, msisdn).or_else(current)?;
     let is_allowed = decision.resolution == Resolution::ChargeWallet
         && (state.needs_subscriber(row) || wallet_of(state, row).is_some_and(|known| known.id == wallet));
     is_allowed.then(|| Cow::Owned(Difference { wallet: Some(wallet), ..row.clone() }))
