@@ -660,7 +660,8 @@ async fn backup_that_starts_late_is_reported_until_it_has_caught_up() {
 #[tokio::test(start_paused = true)]
 async fn awaited_backup_has_every_applied_entry_before_its_next_round() {
     let group = MemoryGroup::start(1).await;
-    let (replica, device) = (group.replica(group.leader().await), Device::default());
+    let replica = group.replica(group.leader().await);
+    let device = Device::default();
     within("no backup to wait for", replica.wait_for_backup()).await;
     drop(keep(&group, 1, &device));
     let start = tokio::time::Instant::now();

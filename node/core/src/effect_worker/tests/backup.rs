@@ -91,6 +91,7 @@ async fn credit_reaches_its_provider_only_when_the_backup_shows_it_as_sent() {
         let _actors = node.actors().await;
         let order = buy(&node).await;
         node.context.replica.wait_for_backup().await;
+        // The latency of the simulated disk passes in virtual time.
         let clock = node.context.env.clock.clone();
         ismp.backup.set_latency(Arc::new(move || clock.sleep(Duration::from_millis(latency_ms))));
         refund_order(&node, order).await;
@@ -124,9 +125,8 @@ async fn credits_wait_for_a_failing_backup_while_purchases_continue() {
 async fn refund_and_transfer_to_another_province_wait_for_a_failing_backup_while_reversals_continue() {
     let node = TestNode::start_with(|settings| settings.dispatch.in_flight_max = 1).await;
     node.context.replica.expect_backup();
-    let (Work::Refund(order), Work::Credit(transfer)) = (refund(&node).await, credit(&node).await) else {
-        unreachable!()
-    };
+    let Work::Refund(order) = refund(&node).await else { unreachable!() };
+    let Work::Credit(transfer) = credit(&node).await else { unreachable!() };
     let reversal = reverse(&node).await;
     let _actors = node.actors().await;
     reversal.ended(&node).await;
@@ -147,7 +147,7 @@ async fn restore_to_a_point_before_a_withdrawal_reserves_its_amount() {
     start_backup(&node, &ismp.backup);
     let _actors = node.actors().await;
     let wallet = node.open(local(1), Money::yuan(8)).await;
-    let (index, at) = replica.read(|state| (state.index(), state.now()));
+    let before = replica.read(|state| [Point::Entry(state.index()), Point::Time(state.now())]);
     node.advance_time(1_000).await;
     node.home.close_account(node.request(), wallet, password(TEST_PASSWORD), None).await.unwrap();
     node.until("credited", |state| state.calls().any(|call| call.phase == Phase::Approved).then_some(())).await;
@@ -155,7 +155,7 @@ async fn restore_to_a_point_before_a_withdrawal_reserves_its_amount() {
     let from = with_cipher(ismp.copies.lock()[0].open(), env.disk.cipher());
 
     let options = replica_options(settings, guangdong());
-    for (point, reserved) in [(Point::Entry(index), 8), (Point::Time(at), 8), (Point::Newest, 0)] {
+    for (point, reserved) in [(before[0], 8), (before[1], 8), (Point::Newest, 0)] {
         let env = Env { disk: with_cipher(Device::default().open(), env.disk.cipher()), ..env.clone() };
         let report = backup::restore(&from, point, Tolerance::Nothing, &options, &env, &mut |_| {}).await.unwrap();
         let (_, state) = backup::rebuild(&env.disk, Point::Newest, &mut |_| {}).await.unwrap();
